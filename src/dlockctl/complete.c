@@ -14,6 +14,8 @@
 #include "report/jobs.h"
 #include "report/rules.h"
 #include "user_text.h"
+#include "report/services.h"
+#include "service/group.h"
 
 #define WORDS_MAX 100
 #define TIMEOUT_MS 1000
@@ -233,6 +235,21 @@ void complete_units(struct completion *line)
         for (size_t i = 0; i < found.gl_pathc; i++) {
                 *strrchr(found.gl_pathv[i], '.') = 0;
                 complete_offer(line, strrchr(found.gl_pathv[i], '/') + 1, "a service of this host");
+        }
+}
+
+void complete_services(struct completion *line)
+{
+        _cleanup_(globfree) glob_t found = { 0 };
+        char service[HOLD_UNIT_BYTES];
+
+        (void)glob(SERVICES_UNITS "/" HOLD_UNIT_PREFIX "*.service.d/" GROUP_DROP_IN, 0, NULL, &found);
+        for (size_t i = 0; i < found.gl_pathc; i++) {
+                char *unit = found.gl_pathv[i] + strlen(SERVICES_UNITS "/");
+
+                unit[strlen(unit) - strlen(".d/" GROUP_DROP_IN)] = '\0';
+                if (hold_unit_parse(unit, service))
+                        complete_offer(line, service, "a service of this host");
         }
 }
 

@@ -7,7 +7,7 @@ struct job;
 /* Offers the words that a value or an operand can be. */
 typedef void complete_word(struct completion *line);
 complete_word complete_commands, complete_files, complete_hosts, complete_jobs, complete_locks, complete_nodes,
-        complete_program, complete_rules, complete_servers, complete_units, complete_verbs;
+        complete_program, complete_rules, complete_servers, complete_services, complete_units, complete_verbs;
 
 /* Offers the word if it begins with what is typed. */
 void complete_offer(const struct completion *line, const char *word, const char *about);

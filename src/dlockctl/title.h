@@ -11,3 +11,6 @@ void title_init(char **argv);
 void title_set(const char *name);
 /* Replaces only the command line, which each user can read. This is for an argument that is a secret. */
 void title_set_command_line(const char *text);
+void title_restore_command_line(void);
+/* Returns the arguments with which this process was started, and then NULL. */
+char **title_get_words(void);

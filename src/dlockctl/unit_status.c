@@ -8,7 +8,7 @@
 #include "dlockctl/lease/lease.h"
 #include "format/job_unit.h"
 
-static bool is_job_unit, has_run;
+static bool is_job_unit, has_run, wants_restart;
 
 /* The unit of a job sets JOB_UNIT_VARIABLE, and systemd sets SYSTEMD_EXEC_PID to the process that it has started. The
  * job's command may call dlockctl too. That call must keep its usual statuses, so it does not inherit our variable. */
@@ -35,6 +35,11 @@ void unit_status_note_run(void)
         has_run = true;
 }
 
+void unit_status_ask_for_restart(void)
+{
+        wants_restart = true;
+}
+
 static bool is_own_failure(int code)
 {
         return code == LEASE_EXIT_UNREACHABLE || code == LEASE_EXIT_FAILED || code == PROGRAM_EXIT_NOT_RUN ||
@@ -50,14 +55,16 @@ int unit_status_translate(int code)
 {
         bool is_failure = is_own_failure(code);
 
+        if (is_job_unit && wants_restart)
+                return JOB_UNIT_EXIT_AGAIN;
         /* The command has not run, so the failure is that of dlockctl itself. */
         if (is_job_unit && !has_run && is_failure)
                 return JOB_UNIT_EXIT_NOT_BEGUN;
-        if (!has_run && code == JOB_UNIT_EXIT_NO_VARIABLES)
+        if (!has_run && (code == JOB_UNIT_EXIT_NO_VARIABLES || code == JOB_UNIT_EXIT_AGAIN))
                 return code;
         /* The command may happen to exit with one of the reserved statuses. The host would then report that the job
          * could not begin, so exit with 1 instead. The cluster's record of the run still has the true status. */
-        if (is_job_unit && job_unit_has_not_begun((uint64_t)code))
+        if (is_job_unit && (job_unit_has_not_begun((uint64_t)code) || code == JOB_UNIT_EXIT_AGAIN))
                 return tool_fail(EXIT_FAILURE, "the command has exited with status %d", code);
         return code;
 }

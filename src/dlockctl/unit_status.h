@@ -3,7 +3,7 @@
  * If "dlockctl run" fails before it starts the job's command, the host must report that. The host learns of it only
  * from the exit status that systemd keeps (format/job_unit.h). But "run" also passes on the status of the command,
  * which can be any number. So in such a unit, the statuses 200 to 243 are reserved to mean "the job could not begin".
- * Outside such a unit, no status is changed. */
+ * 199 asks for a new start. Outside such a unit, no status is changed. */
 #pragma once
 
 #include <stdbool.h>
@@ -15,6 +15,8 @@ bool unit_status_is_job(void);
 int unit_status_of_cause(int cause);
 /* Records that "dlockctl run" has run the job's command. */
 void unit_status_note_run(void);
+/* Lets the unit end with JOB_UNIT_EXIT_AGAIN, whatever the status of the command was. */
+void unit_status_ask_for_restart(void);
 /* Takes the usual exit status of a start that has not run the command. True if the start has failed. */
 bool unit_status_says_not_begun(int code);
 /* Call it at the end of dlockctl, with the usual exit status. Returns the status to exit with. */

@@ -12,7 +12,9 @@
 #define HOLD_UNIT_PREFIX "dlock-hold@"
 /* The unit that stops only when the disks of a service are free. */
 #define DISK_UNIT_PREFIX "dlock-disk@"
-/* With this signal, the hold tells that unit that the lease is about to end. A process without a handler ignores it. */
+/* The unit whose stop waits for the runs of the jobs that follow a service. The disks are unmounted after it. */
+#define RUNS_UNIT_PREFIX "dlock-runs@"
+/* With this signal, the hold tells these two that the lease is about to end. A process without a handler ignores it. */
 #define DISK_UNIT_HURRY SIGURG
 #define HOLD_UNIT_BYTES (LIMIT_UNIT_BYTES + 1)
 /* The runtime directory of all hold units. It belongs to their user. */

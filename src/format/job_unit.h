@@ -21,6 +21,8 @@
 #define JOB_UNIT_TABLE_VARIABLES "dlock-variables"
 #define JOB_UNIT_ADMIN_VARIABLES "dlock-overrides"
 
+/* The start asks systemd to repeat it (etc/job.conf). The status of a job's command never looks so. */
+#define JOB_UNIT_EXIT_AGAIN 199
 /* "dlockctl run" could not begin. The status is in the range of systemd's own, which has no use for this one. */
 #define JOB_UNIT_EXIT_NOT_BEGUN 223
 /* The variables of the job have not arrived. systemd gives the same status if it cannot pass a credential. */

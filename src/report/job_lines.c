@@ -28,8 +28,11 @@ static void add_text(struct job_lines *lines, const char *title, const char *tex
 static void add_schedule(struct job_lines *lines, const struct job *job)
 {
         const uint64_t next_wall_ms = jobs_next_wall_ms(job);
+        const char *service = job_hosts_find_service(job, /* except_host= */ "");
         char *text = phrase("%s", job->schedule);
 
+        if (service)
+                phrase_add(&text, " --with %s", service);
         if (job->due.is_paused)
                 phrase_add(&text, ", paused since %s", jobs_when(job->paused_wall_ms));
         else if (job->due.may_repeat)
@@ -37,8 +40,16 @@ static void add_schedule(struct job_lines *lines, const struct job *job)
         if (next_wall_ms != 0)
                 phrase_add(&text, ", next %s", jobs_when(next_wall_ms));
         add_text(lines, "Schedule", text);
-        if (job->late)
-                add_text(lines, "Trouble", phrase("%s %s", job->name, jobs_trouble(job, job->late_reason)));
+        if (!job->late)
+                return;
+
+        const char *trouble = phrase("%s %s", job->name, jobs_trouble(job, job->late_reason));
+
+        if (service && job->late_reason == JOB_MISSED)
+                add_command(lines, "Trouble", phrase("%s. It runs only where %s runs: ", trouble, service),
+                            "dlockctl service", "");
+        else
+                add_text(lines, "Trouble", trouble);
 }
 
 static void add_lateness(struct job_lines *lines, const struct job *job)

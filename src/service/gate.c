@@ -89,6 +89,8 @@ static bool is_helper_to_shut(struct systemd *systemd, const struct group *group
  *   the unit                       its lines             their effect
  *   needs a mount                  ...PathIsMountPoint=  it never starts without its disk
  *   mounts a disk                  Upholds=GUARD         the guard runs while it is mounted (SAFETY.md V19)
+ *                                  Before=RUNS           it is unmounted after the runs of jobs (SAFETY.md L48)
+ *                                  PropagatesStopTo=RUNS also if somebody stops only the mount
  *   is a helper that must be shut  Before=GUARD          it stops after the guard, as units stop in reverse order
  *
  * The guard's stop ends only when the disk is free. Before that, a helper such as cryptsetup cannot close its device.
@@ -97,9 +99,10 @@ static const char *compose_disk_lines(struct systemd *systemd, const struct plan
 {
         const char *conditions = compose_mount_conditions(systemd, plan, unit);
         const char *guard = phrase(DISK_UNIT_PREFIX "%s.service", plan->name);
+        const char *runs = phrase(RUNS_UNIT_PREFIX "%s.service", plan->name);
 
         if (mounts_disk(systemd, unit))
-                return phrase("%sUpholds=%s\n", conditions, guard);
+                return phrase("%sUpholds=%s\nBefore=%s\nPropagatesStopTo=%s\n", conditions, guard, runs, runs);
         /* A unit that needs a mount must stop before the disk is free, so it is no such helper. */
         if (conditions[0] != '\0')
                 return conditions;

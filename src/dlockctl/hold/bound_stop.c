@@ -89,8 +89,8 @@ bool bound_may_kill(const struct bound_unit *unit)
 
 static void end_unit_now(struct bound *bound, const struct bound_unit *unit)
 {
-        /* The guard is spared, but this signal makes it kill the users of the disks now. */
-        if (bound_is_disk(unit))
+        /* These two are spared, but this signal makes them kill the users of the disks, and the runs of jobs, now. */
+        if (bound_is_disk(unit) || text_after(unit->name, RUNS_UNIT_PREFIX))
                 processes_signal(unit->cgroup, DISK_UNIT_HURRY);
         if (!bound_may_kill(unit))
                 return;

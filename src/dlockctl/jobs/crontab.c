@@ -15,6 +15,7 @@
 #include "format/job_unit.h"
 #include "shell.h"
 #include "variables.h"
+#include "dlockctl/run/with.h"
 
 #define BLANKS " \t"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
@@ -327,6 +328,8 @@ static const char *read_work(const struct crontab *file, const char *text, struc
                 job->user = crontab_take_word(&text);
 
         const char *problem = job_read_options(&text, crontab_take_word, &job->options);
+        if (!problem)
+                problem = with_check_length(&job->calendar, job->options.with);
         if (problem)
                 return problem;
 

@@ -11,7 +11,11 @@
 
 uint32_t job_hash_command(const struct job_setup *setup)
 {
-        return hash_text(hash_text(0, setup->user), setup->line) ?: 1;
+        uint32_t hash = hash_text(hash_text(0, setup->user), setup->line);
+
+        if (setup->options.with)
+                hash = hash_text(hash, setup->options.with);
+        return hash ?: 1;
 }
 
 bool job_is_table_name(const char *name)
@@ -78,6 +82,8 @@ const char *job_format_options(const struct job_options *options, const char *qu
                 phrase_add(&text, " --until-success");
         if (options->standby)
                 phrase_add(&text, " --standby");
+        if (options->with)
+                phrase_add(&text, " --with %s", quote(options->with));
         if (options->exact_name)
                 phrase_add(&text, " --exact-name");
         if (options->ignore_leftovers)
@@ -89,7 +95,7 @@ const char *job_format_options(const struct job_options *options, const char *qu
 static bool is_option_of_job(const char *name)
 {
         return TEXT_IS_ONE_OF(name, "server", "ttl", "late-after", "until-success", "standby", "exact-name",
-                              "ignore-leftovers");
+                              "ignore-leftovers", "with");
 }
 
 const char *job_read_options(const char **text, char *take_word(const char **text), struct job_options *options)

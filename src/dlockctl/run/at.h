@@ -4,8 +4,8 @@
  * options (plan) and its connection to the cluster (lease). For each "due time" of the schedule, the start that gets
  * the lock first runs the job, and the others skip it.
  *
- * One attempt has three steps: it checks that the job is due, lets better hosts go first, and asks for the lock. Each
- * step returns a struct step of one of these kinds:
+ * One attempt has four steps: it checks that the job is due, that it may run here and now, lets better hosts go first,
+ * and asks for the lock. Each step returns a struct step of one of these kinds:
  *
  *     STEP_GO      The start goes on.
  *     STEP_AGAIN   It has met an obstacle that may pass, such as a held lock. A new attempt follows after a pause.
@@ -15,6 +15,7 @@
 #pragma once
 
 #include "at_due.h"
+#include "with.h"
 
 /* A start passes through these states in this order. */
 enum at_state {
@@ -24,7 +25,7 @@ enum at_state {
         AT_RETRYING, /* it has logged why it waits */
 };
 
-/* Only at.c uses these fields. There is nothing to free. */
+/* Only at.c uses these fields, except the tie, which lasts until the run has ended. There is nothing to free. */
 struct at_attempts {
         const struct start *start;
         struct due_checker checker; /* the state of at_due.c */
@@ -34,6 +35,11 @@ struct at_attempts {
         uint64_t next_pause_ms;
         struct conclusion obstacle; /* that of the last STEP_AGAIN */
         bool was_refused_for_run;   /* when the lock was last refused, another run of the job held it */
+        struct tie tie;             /* to the service of --with */
+        bool has_awaited_service;
+        bool has_awaited_retry; /* it has met the pause after a failed try */
+        bool is_outdated;       /* the last attempt has found other files */
+        uint32_t files_hash;    /* of again_hash_files(), when the start began */
 };
 
 /* The time for the attempts begins with this call. *start must outlive the result. */

@@ -19,7 +19,7 @@
 /* The options as the user has typed them (run_options.c). One that is not given is 0 or NULL. */
 struct run_options {
         struct terms terms; /* those that run shares with lock and hold, such as --wait and --ttl */
-        const char *at, *once_for, *on_lost;
+        const char *at, *once_for, *on_lost, *with;
         uint64_t every_ms, late_after_ms, hold_at_least_ms;
         uint32_t table_hash; /* of the command, for a job of a named table; otherwise 0 */
         bool standby, ignore_leftovers;
@@ -45,7 +45,8 @@ struct run_plan {
         const char *lock;         /* the name of the lock, or of the first of several */
         const char *label;        /* the names of all locks, for messages */
         char **command;
-        const char *program; /* the file of the command */
+        const char *program;   /* the file of the command */
+        const char *directory; /* with --at: the working directory, if it can be entered by this path; or NULL */
         enum on_lost on_lost;
         char client[ID128_TEXT_BYTES]; /* the id under which the cluster knows this run */
         pid_t parent, group;           /* the parent's pid, and its process group, which the command joins */
@@ -63,6 +64,9 @@ struct run_plan {
  * the options of a job or the times are wrong, it ends the process instead. If only the program cannot be run, the plan
  * is valid except for plan->program and plan->shared. */
 int run_make_plan(struct run_plan *plan, struct tool *tool, char **operands);
+
+/* With --with, only the command may keep a disk of the service busy. tie_begin() returns to the directory. */
+void run_leave_directory(const struct run_plan *plan);
 
 /* With --on-lost kill, no time is needed between SIGTERM and SIGKILL. */
 static inline bool run_kills_at_once(const struct run_plan *plan)

@@ -9,6 +9,7 @@
 #include "dlockctl/lease/loss.h"
 #include "ending.h"
 #include "launch.h"
+#include "service/runs_file.h"
 
 /* Even if another client can have the lock already, --on-lost or a handler of SIGTERM gets this time. */
 #define GRACE_MS_MIN 500
@@ -19,7 +20,7 @@
 /* A run only moves down this list of stages. "Leftovers" are processes that outlive the command.
  *
  *     from       to         when
- *     RUNNING    STOPPING   the lock is lost, the parent is gone, or the time for leftovers is over
+ *     RUNNING    STOPPING   the lock is lost, the parent or the service is gone, or the time for leftovers is over
  *     RUNNING    KILLING    the lock is lost, with --on-lost kill
  *     STOPPING   KILLING    the grace is over, or another client can soon have the lock
  *     any        KEEPING    no process is left, and must_keep_lock() says so */
@@ -48,6 +49,7 @@ struct supervision {
         char loss_reason[ERROR_BYTES / 2];
         struct loss loss; /* asks the cluster when another client can get the lock */
 
+        enum { SERVICE_STAYS, SERVICE_LEFT_DURING_COMMAND, SERVICE_LEFT_DURING_LEFTOVERS } service;
         enum own_end own_end;
         struct ending ending; /* records the result for the cluster */
 };
@@ -111,7 +113,11 @@ static void wait_for_event(struct supervision *run)
                 run->lock_memory_at_ms = NEVER;
                 memory_lock(MEMORY_ALL);
         }
-        lease_set_timer(run->timer_fd, MIN(plan_wake_up(run), run->lock_memory_at_ms));
+
+        const uint64_t service_look_ms = run->tie->is_tied ? clock_boottime_ms() + WITH_LOOK_MS : NEVER;
+        const uint64_t chore_ms = MIN(service_look_ms, run->lock_memory_at_ms);
+
+        lease_set_timer(run->timer_fd, MIN(plan_wake_up(run), chore_ms));
         (void)poll(ready, ARRAY_SIZE(ready), dlock_get_timeout(dlock));
 
         while (read(run->sigchld_fd, &ignored, sizeof(ignored)) > 0) {
@@ -196,7 +202,20 @@ static void check_lock(struct supervision *run, enum lock_state state_if_lost)
         begin_stop(run);
 }
 
-/* Begins the stop for the reasons other than a lost lock. */
+/* Without its service, the command may see an empty directory, and still succeed (SAFETY.md L47). */
+static void check_service(struct supervision *run, bool has_command_ended)
+{
+        if (run->service != SERVICE_STAYS || !tie_has_service_left(run->tie))
+                return;
+        run->service = has_command_ended ? SERVICE_LEFT_DURING_LEFTOVERS : SERVICE_LEFT_DURING_COMMAND;
+        if (run->stage == STAGE_RUNNING && has_command_ended)
+                note_leftovers(run, clock_boottime_ms() - run->ended_at_ms);
+        if (run->stage == STAGE_RUNNING)
+                begin_stop(run);
+        run->kill_at_ms = MIN(run->kill_at_ms, clock_boottime_ms() + RUNS_GRACE_MS);
+}
+
+/* Begins the stop for the reasons other than a lost lock or service. */
 static void stop_if_unwanted(struct supervision *run)
 {
         if (run->parent->state == PARENT_GONE) {
@@ -247,6 +266,7 @@ static void begin_kill(struct supervision *run)
 static void decide_stage(struct supervision *run)
 {
         check_lock(run, run->child->state == CHILD_ENDED ? LOCK_LOST_DURING_LEFTOVERS : LOCK_LOST_DURING_COMMAND);
+        check_service(run, /* has_command_ended= */ run->child->state == CHILD_ENDED);
         if (run->stage == STAGE_RUNNING)
                 stop_if_unwanted(run);
         if (run->stage == STAGE_STOPPING && run->lock != LOCK_HELD)
@@ -276,6 +296,8 @@ static void handle_command_end(struct supervision *run)
         /* A SIGKILL may have come from the watcher, because the lease ran out while the guardian hung. */
         if (run->child->end_signal == SIGKILL)
                 check_lock(run, LOCK_LOST_DURING_COMMAND);
+        /* The command may have ended because its service has, so its status proves nothing. */
+        check_service(run, /* has_command_ended= */ false);
         run->ended_at_ms = clock_boottime_ms();
         run->stop_leftovers_at_ms = run->ended_at_ms + ending_get_linger_ms(run->plan);
         if (run->child->exec_error < 0)
@@ -302,6 +324,9 @@ static bool must_keep_lock(const struct supervision *run)
 {
         const bool is_told_to_end = run->parent->state == PARENT_GONE || run->parent->stop_signal != SIGNAL_NONE;
 
+        /* The disks of a service that leaves must not wait. */
+        if (tie_has_service_left(run->tie))
+                return false;
         return run->lock == LOCK_HELD && !is_told_to_end && clock_boottime_ms() < run->keep_until_ms;
 }
 
@@ -334,6 +359,9 @@ static struct conclusion conclude(const struct supervision *run, int start_error
                 return conclusion_make(LEASE_EXIT_LOST, "%s: the lock was lost; %s%s%s", plan->label,
                                        run_describe_stop(plan, &run->child->tree),
                                        run->loss_reason[0] != '\0' ? ": " : "", run->loss_reason);
+        if (run->service == SERVICE_LEFT_DURING_COMMAND)
+                return conclusion_make(LEASE_EXIT_LOST, "%s: %s has left this host; %s", plan->label, run->tie->service,
+                                       run_describe_stop(plan, &run->child->tree));
         if (run->lock == LOCK_LOST_DURING_LEFTOVERS)
                 return conclusion_make(exit_status,
                                        "%s: the lock was lost, which was noticed only after %s had ended: %s",

@@ -16,6 +16,7 @@
 #pragma once
 
 #include "parent_link.h"
+#include "with.h"
 
 /* supervise_run() borrows all of this. */
 struct supervision_setup {
@@ -24,6 +25,7 @@ struct supervision_setup {
         struct child *child;         /* the processes of the command */
         struct lease *lease;         /* the connection to the cluster */
         struct dlock_hold *hold;     /* knows the deadline, and renews the lease during dlock_process() */
+        const struct tie *tie;       /* tells whether the service of --with has left */
         bool is_recorded;            /* the command is a job, whose ending the cluster records */
         uint64_t keep_until_ms;      /* the end of --hold-at-least */
         int sigchld_fd, timer_fd;    /* a signalfd(2) and a timerfd, neither of which blocks */

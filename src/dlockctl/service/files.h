@@ -32,6 +32,9 @@ struct drop_ins {
         size_t count;
 };
 
+/* Fills in all names from a unit such as "my-app" or "my-app.service". Returns false if no service can have that
+ * name. */
+bool setup_derive_names(struct setup *setup, const char *unit);
 /* Finds the unit that a person named, also by an alias. Exits with a message if the name is invalid. */
 struct setup setup_find(const char *typed);
 /* Whether this link exists in /etc/systemd/system: DIRECTORY/PREFIXNAME.service. */

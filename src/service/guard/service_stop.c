@@ -21,6 +21,11 @@ void service_stop_catch_hurry(void)
                         NULL);
 }
 
+bool service_stop_must_hurry(void)
+{
+        return has_heard_hurry;
+}
+
 /* "members" has all units of the group, one on each line. "group" may lack some, because a template can have more
  * instances than fit there. */
 static bool has_running_program(struct systemd *systemd, const char *guard, const struct group *group, char *members)

@@ -20,6 +20,7 @@ struct service_stop {
 
 /* Begins to listen for the signal by which the hold unit says that the lease ends soon. */
 void service_stop_catch_hurry(void);
+bool service_stop_must_hurry(void);
 /* "service" is a name without ".service", and "guard" is the unit that runs dlock-disk. The result is valid only if
  * systemd->error is 0. */
 struct service_stop service_stop_read(struct systemd *systemd, const char *service, const char *guard);

@@ -9,6 +9,8 @@
 /* With --check-standbys: the longest interval after the first and second failed check, on the host that runs the
  * service. */
 #define RECHECK_MS UINT64_C(2000)
+/* The interval while a job waits for a check. */
+#define AWAITED_MS UINT64_C(1000)
 
 bool check_log_begin_if_due(struct check_log *log, uint64_t now_ms)
 {
@@ -26,6 +28,7 @@ bool check_log_is_failing(const struct check_log *log)
 static void note_pass(struct check_log *log)
 {
         log->has_passed = true;
+        log->good_at_ms = log->begun_at_ms;
         log->failures = 0;
         log->reason[0] = '\0';
 }
@@ -41,6 +44,12 @@ static void note_reason(struct check_log *log, const char *reason)
 static void repeat_within(struct check_log *log, uint64_t interval_ms)
 {
         log->next_at_ms = MIN(log->next_at_ms, log->begun_at_ms + interval_ms);
+}
+
+void check_log_hasten(struct check_log *log)
+{
+        if (!check_log_is_failing(log))
+                repeat_within(log, AWAITED_MS);
 }
 
 void check_log_add_for_service(struct check_log *log, const struct check_settings *settings, const char *result,

@@ -25,6 +25,7 @@ struct check_settings {
  * log. */
 struct check_log {
         uint64_t begun_at_ms; /* when the last check began; 0: none has */
+        uint64_t good_at_ms;  /* when the last check that passed began */
         uint64_t next_at_ms;  /* when the next one is due */
         bool has_passed;      /* with CHECK_SERVICE, any check has passed; with CHECK_HOST, the last one has */
         unsigned failures;    /* failed checks in a row, up to REMEDY_FAILURES, without those in the grace time */
@@ -33,6 +34,8 @@ struct check_log {
 
 /* Returns true if the caller must start a check now, and then notes that start. */
 bool check_log_begin_if_due(struct check_log *log, uint64_t now_ms);
+/* A job waits for a check, so the next one is due sooner. A failing check keeps its pace, because any user can ask. */
+void check_log_hasten(struct check_log *log);
 /* Returns true if the last check has failed, even in the grace time. */
 bool check_log_is_failing(const struct check_log *log);
 

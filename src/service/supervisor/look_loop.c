@@ -40,6 +40,8 @@ struct look_loop {
         const struct loop_settings *settings;
         struct supervisor *supervisor;
         struct systemd *systemd; /* the connection of the supervisor */
+        const struct result_files *files;
+        bool was_check_awaited; /* at the last look */
 
         struct check check;                 /* the process of the check, if one runs */
         struct service_addresses addresses; /* the floating IP addresses of the service */
@@ -182,6 +184,8 @@ static struct supervisor_facts collect_facts(struct look_loop *loop, const char 
 
         facts.dpkg_runs = dpkg_runs();
         facts.is_stopped_by_person = is_stopped_by_person(loop->supervisor->name);
+        facts.is_check_awaited = result_files_is_check_awaited(loop->files);
+        loop->was_check_awaited = facts.is_check_awaited;
         facts.dead_link = unit_setup_find_dead_link(&loop->addresses);
         /* The clocks come last, because the steps above can be slow. */
         facts.now_ms = clock_monotonic_ms();
@@ -233,8 +237,8 @@ static bool is_gate_open(const struct look_loop *loop)
         return record_has_gate(loop->settings->record, loop->settings->gate);
 }
 
-/* Sleeps until the next look is due, the gate changes, or a check ends. was_open says whether the gate was open before
- * the last look. Returns true if a check has ended, and then fills *ret_result. */
+/* Sleeps until the next look is due, the gate changes, a job asks for a check, or a check ends. was_open says whether
+ * the gate was open before the last look. Returns true if a check has ended, and then fills *ret_result. */
 static bool wait_for_change(struct look_loop *loop, bool was_open, struct check_result *ret_result)
 {
         uint64_t now_ms = clock_monotonic_ms();
@@ -254,16 +258,20 @@ static bool wait_for_change(struct look_loop *loop, bool was_open, struct check_
                         loop->quick_until_ms = now_ms + QUICK_PHASE_MS;
                         break;
                 }
+                if (was_open && !loop->was_check_awaited && result_files_is_check_awaited(loop->files))
+                        break;
         }
         return false;
 }
 
-static struct look_loop make_loop(const struct loop_settings *settings, struct supervisor *supervisor)
+static struct look_loop make_loop(const struct loop_settings *settings, struct supervisor *supervisor,
+                                  const struct result_files *files)
 {
         return (struct look_loop){
                 .settings = settings,
                 .supervisor = supervisor,
                 .systemd = supervisor->systemd,
+                .files = files,
                 .check = CHECK_INITIAL,
         };
 }
@@ -271,7 +279,7 @@ static struct look_loop make_loop(const struct loop_settings *settings, struct s
 _Noreturn void look_loop_run(const struct loop_settings *settings, struct supervisor *supervisor,
                              struct result_files *files)
 {
-        struct look_loop loop = make_loop(settings, supervisor);
+        struct look_loop loop = make_loop(settings, supervisor, files);
         struct check_result result;
         bool has_result = false;
 
@@ -292,7 +300,7 @@ _Noreturn void look_loop_run(const struct loop_settings *settings, struct superv
 void look_loop_check_once(const struct loop_settings *settings, struct supervisor *supervisor,
                           const struct result_files *files)
 {
-        struct look_loop loop = make_loop(settings, supervisor);
+        struct look_loop loop = make_loop(settings, supervisor, files);
         struct check_result result;
 
         start_check(&loop);

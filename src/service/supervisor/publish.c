@@ -57,6 +57,9 @@ static void log_state(const char *name, const struct service_state *state)
 void publish_results(struct result_files *files, const struct supervisor *supervisor)
 {
         result_files_put_mark(files, &supervisor->mark);
+        /* This comes before the state, so that a job finds the file once the service is running. */
+        if (supervisor->confirmed_at_ms != 0)
+                result_files_put_confirmation(files, supervisor->confirmed_at_ms);
 
         const bool has_changed = result_files_put_state(files, &supervisor->state);
         const uint64_t allowance_ms = supervisor->allowance.time_ms;

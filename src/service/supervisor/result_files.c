@@ -11,6 +11,7 @@
 #include "base/parse.h"
 #include "base/phrase.h"
 #include "format/mark.h"
+#include "service/runs_file.h"
 
 #define NO_SUFFIX ""
 
@@ -83,6 +84,24 @@ void result_files_put_mark(const struct result_files *files, const struct mark_c
                 write_file(files, NO_SUFFIX, mark->reason, MARK_KIND_DOWN);
                 break;
         }
+}
+
+void result_files_put_confirmation(const struct result_files *files, uint64_t confirmed_at_ms)
+{
+        const char *name = phrase("%s" MARK_RUNS, files->name);
+        const int r = runs_file_confirm(files->directory, name, confirmed_at_ms);
+
+        if (r < 0)
+                diag_error("cannot write the file %s: %s", name, strerror(-r));
+}
+
+bool result_files_is_check_awaited(const struct result_files *files)
+{
+        PHRASE_SCOPE;
+        _cleanup_close_ int fd = runs_file_open(files->directory, phrase("%s" MARK_RUNS, files->name));
+        pid_t ignored;
+
+        return fd >= 0 && runs_file_find_locker(fd, RUNS_WANTS_CHECK, &ignored);
 }
 
 void result_files_put_tried(const struct result_files *files, const char *check_result)

@@ -3,9 +3,10 @@
  *   NAME.state   what the service does on this host
  *   NAME         the "mark", which says that the service is unhealthy on this host
  *   NAME.tried   the result of a single run of the check
+ *   NAME+runs    when the service was last seen to work, for the jobs that follow it (service/runs_file.h)
  *   NAME+start   the allowance of the next start (allowance.h). It is in /var/lib, so that it outlasts a reboot
  *
- * Each file is replaced atomically. A failure is only logged. */
+ * Each file with a text is replaced atomically. A failure is only logged. */
 #pragma once
 
 #include "mark_choice.h"
@@ -25,6 +26,9 @@ bool result_files_put_state(struct result_files *files, const struct service_sta
 void result_files_put_not_watched(const struct result_files *files);
 /* Writes or deletes the mark. It is written again after each failure, because a mark that is too old is ignored. */
 void result_files_put_mark(const struct result_files *files, const struct mark_choice *mark);
+void result_files_put_confirmation(const struct result_files *files, uint64_t confirmed_at_ms);
+/* Returns true if a job waits for a newer confirmation. */
+bool result_files_is_check_awaited(const struct result_files *files);
 void result_files_put_tried(const struct result_files *files, const char *check_result);
 /* Returns the allowance that an earlier supervisor has left, or 0. */
 uint64_t result_files_read_allowance(struct result_files *files);

@@ -257,6 +257,8 @@ static void plan_check(struct supervisor *supervisor, const struct supervisor_fa
 {
         if (facts->check_runs)
                 return;
+        if (facts->is_check_awaited)
+                check_log_hasten(&supervisor->check_log);
         supervisor->wants_check = check_log_begin_if_due(&supervisor->check_log, facts->now_ms);
         if (!supervisor->wants_check)
                 supervisor->due_ms = MIN(supervisor->due_ms, supervisor->check_log.next_at_ms);
@@ -559,6 +561,14 @@ static void update_series(struct supervisor *supervisor, const struct supervisor
         supervisor->state.relapses = relapses_count(&supervisor->relapses, facts->now_ms);
 }
 
+/* A check proves nothing about the time after its start, however late it ends (SAFETY.md L46). */
+static uint64_t find_confirmation_ms(const struct supervisor *supervisor, const struct supervisor_facts *facts)
+{
+        if (supervisor->systemd->error || !supervisor->holds || supervisor->state.phase != SERVICE_RUNNING)
+                return 0;
+        return supervisor->check.target == CHECK_NOTHING ? facts->now_ms : supervisor->check_log.good_at_ms;
+}
+
 void supervisor_look(struct supervisor *supervisor, const struct supervisor_facts *facts)
 {
         PHRASE_SCOPE;
@@ -569,6 +579,7 @@ void supervisor_look(struct supervisor *supervisor, const struct supervisor_fact
         supervisor->mark.action = MARK_KEEP;
         supervisor->is_changing = false;
         supervisor->wants_check = false;
+        supervisor->confirmed_at_ms = 0;
         supervisor->due_ms = UINT64_MAX;
 
         watched_read_group(supervisor->systemd, &supervisor->units, &look.group);
@@ -594,6 +605,7 @@ void supervisor_look(struct supervisor *supervisor, const struct supervisor_fact
         update_series(supervisor, facts);
         supervisor->state.start = judge_start(supervisor, facts);
         supervisor->state.retry_wall_s = find_retry_wall_s(supervisor, facts);
+        supervisor->confirmed_at_ms = find_confirmation_ms(supervisor, facts);
 }
 
 uint64_t supervisor_next_look_ms(const struct supervisor *supervisor, uint64_t now_ms)

@@ -36,6 +36,7 @@ struct supervisor_facts {
         /* A check has been started, and has not ended yet. */
         bool check_runs;
         const char *check_result; /* NULL: no check has just ended; "": it passed; else why it failed */
+        bool is_check_awaited;    /* a job that follows the service wants to begin a run */
 };
 
 enum supervisor_role {
@@ -58,6 +59,7 @@ struct supervisor {
         bool wants_check;               /* the caller must start the check now */
         bool is_changing;               /* units are starting or stopping, so look again soon */
         uint64_t due_ms;                /* the latest time for the next look; UINT64_MAX: nothing is due */
+        uint64_t confirmed_at_ms;       /* when the running service was last seen to work; 0: it does not run */
         char leftover[UNIT_NAME_BYTES]; /* a unit that may still be in effect on this standby; "": none */
 
         /* What supervisor.c remembers between looks. A time of 0 means never. */

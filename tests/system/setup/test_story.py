@@ -430,6 +430,8 @@ LEFT_OUT = {
     "THREE HOSTS": "its lines are those of the README",
     "A MAIL FOR EACH TAKE-OVER": "test_takeover_mail.py runs it with a mail server of its own",
     "UPGRADES IN TURN": "test_upgrade_in_turn.py runs it with an archive of its own",
+    "A JOB BESIDE A SERVICE": "job/test_with_service.py runs it through faults",
+    "FOLLOW A SERVICE": "job/test_with_service.py runs it with a replica",
     "CONTAINERS": "Docker needs hosts that boot in another way",
     "LUKS, LVM OR DRBD": "these devices need a host with its own kernel",
     "SHRINK A DATABASE": "its host has to be drained",

@@ -7,6 +7,7 @@
 #include "base/floating.h"
 #include "format/service_state.h"
 #include "service/supervisor/check.h"
+#include "service/supervisor/check_log.h"
 #include "service/record.h"
 #include "unit/suite.h"
 #include "unit/systemd_kit.h"
@@ -26,6 +27,25 @@ static const char *run_as(const char *user, const char *command, uint64_t limit_
 static const char *run_check(const char *command)
 {
         return run_as("nobody", command, 60000);
+}
+
+/* L46 */
+TEST(a_waiting_job_hastens_only_a_passing_check_and_gets_the_time_of_its_start)
+{
+        const struct check_settings settings = { .target = CHECK_SERVICE, .every_ms = 600000 };
+        struct check_log log = { 0 };
+
+        ck_assert(check_log_begin_if_due(&log, 5000));
+        check_log_add_for_service(&log, &settings, "", /* up_at_ms= */ 1, /* now_ms= */ 7000);
+        ck_assert(!check_log_begin_if_due(&log, 8000));
+        check_log_hasten(&log);
+        ck_assert(check_log_begin_if_due(&log, 8000));
+        ck_assert_uint_eq(log.good_at_ms, 5000);
+
+        check_log_add_for_service(&log, &settings, "it is a replica", /* up_at_ms= */ 1, /* now_ms= */ 8100);
+        check_log_hasten(&log);
+        ck_assert(!check_log_begin_if_due(&log, 60000));
+        ck_assert_uint_eq(log.good_at_ms, 5000);
 }
 
 /* V13 */

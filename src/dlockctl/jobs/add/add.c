@@ -80,7 +80,8 @@ static void register_host(struct dlock *dlock, const struct new_job *job, struct
 
         setup.line = units_format_shell_line(&setup);
         if (jobs_look(dlock, setup.name, record))
-                (void)hosts_record_command(dlock, record, &setup.calendar, job_hash_command(&setup));
+                (void)hosts_record_command(dlock, record, &setup.calendar, setup.options.with,
+                                           job_hash_command(&setup));
 
         /* Read it again, so that it lists this host too. */
         (void)jobs_look(dlock, job->setup.name, record);

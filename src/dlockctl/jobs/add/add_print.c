@@ -11,6 +11,7 @@
 #include "dlockctl/jobs/hosts.h"
 #include "dlockctl/jobs/units.h"
 #include "dlockctl/lease/times.h"
+#include "dlockctl/run/with.h"
 
 #define DUE_TIMES_SHOWN 3
 
@@ -110,7 +111,10 @@ void add_print_summary(struct dlock *dlock, const struct new_job *job, const str
                   job->directory, hosts, job->command_text);
         if (others_may_differ)
                 tool_warn("this command has not changed %s; repeat it there, unless you have done so", other_hosts);
-        if (job->setup.options.standby)
+        if (job->setup.options.with)
+                tool_warn("it runs only where %s runs, so add it on each host of that service",
+                          job->setup.options.with);
+        else if (job->setup.options.standby)
                 tool_warn("this host is a standby: it runs the job only if the others are down, drained or failing");
 }
 
@@ -175,6 +179,7 @@ void add_print_warnings(struct dlock *dlock, const struct new_job *job, const st
 {
         const char *name = job->setup.name;
 
+        with_warn_if_missing(job->setup.options.with);
         if (result->record.due.is_paused)
                 tool_warn("%s stays paused; to end the pause: dlockctl job resume %s", name, jobs_quote(name));
         if (do_hosts_differ(&result->record))

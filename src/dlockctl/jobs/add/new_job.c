@@ -10,6 +10,7 @@
 #include "dlockctl/jobs/schedule.h"
 #include "dlockctl/jobs/units.h"
 #include "dlockctl/jobs/variables_owner.h"
+#include "dlockctl/run/with.h"
 #include "dlockctl/suggest.h"
 #include "typed_command.h"
 #include "dlockctl/retype.h"
@@ -39,6 +40,10 @@ static struct operands parse_operands(const struct job_options *options, char **
                          JOB_ESCAPED_BYTES_MAX);
         if (!schedule_parse(words[1], /* suggests_every= */ false, &operands.schedule))
                 tool_exit(EXIT_USAGE);
+
+        const char *problem = with_check_length(&operands.schedule, options->with);
+        if (problem)
+                tool_die(EXIT_USAGE, "%s", problem);
 
         return operands;
 }

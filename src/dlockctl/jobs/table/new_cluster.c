@@ -24,7 +24,7 @@ static void report_skipped_job(struct dlock *dlock, const struct job *job, const
 {
         /* The cluster cannot report a job that it does not know. But its start fails, and this host reports that. */
         if (job_is_in_table(job))
-                hosts_record(dlock, job, &setup->calendar, setup->table_hash);
+                hosts_record(dlock, job, &setup->calendar, setup->options.with, setup->table_hash);
         else
                 (void)SYSTEMCTL("start", job_unit(setup->name, "service"), "--no-block");
 
@@ -62,7 +62,7 @@ static void declare_plain_job(struct dlock *dlock, const struct job_setup *setup
         const struct dlock_request request = { .operation = DLOCK_OP_DUE, .lock = setup->name, .due = &add };
 
         if (dlock_ask(dlock, &request, &answer) == 0 && jobs_look(dlock, setup->name, &job))
-                (void)hosts_record_command(dlock, &job, &setup->calendar, job_hash_command(setup));
+                (void)hosts_record_command(dlock, &job, &setup->calendar, setup->options.with, job_hash_command(setup));
 }
 
 void new_cluster_check_jobs(struct dlock *dlock)

@@ -1,0 +1,138 @@
+#include "with.h"
+
+#include <fcntl.h>
+
+#include "base/os/clock.h"
+#include "base/text.h"
+#include "dlockctl/host/marks.h"
+#include "dlockctl/jobs/hosts.h"
+#include "dlockctl/service/files.h"
+#include "service/runs_file.h"
+
+/* The pause between two looks while a start waits for a check. */
+#define CHECK_LOOK_MS 20
+
+const char *with_parse(const char *text)
+{
+        struct setup setup;
+
+        return setup_derive_names(&setup, text) ? setup.name : NULL;
+}
+
+const char *with_check_length(const struct calendar *schedule, const char *service)
+{
+        char text[JOB_HOST_TEXT_BYTES];
+
+        if (job_host_format(schedule->text, service, text))
+                return NULL;
+        return phrase("the schedule and --with are too long: expected up to %d bytes together", DLOCK_SCHEDULE_MAX);
+}
+
+void with_warn_if_missing(const char *service)
+{
+        if (service && !drop_in_exists(phrase(HOLD_UNIT_PREFIX "%s.service", service)))
+                tool_warn("warning: this host has no service %s, so the job does not run here; see dlockctl service",
+                          service);
+}
+
+static bool is_gate_open(const char *service)
+{
+        PHRASE_SCOPE;
+
+        return access(phrase(GROUP_GATE, service), F_OK) == 0;
+}
+
+bool with_is_running(const char *service)
+{
+        PHRASE_SCOPE;
+        struct service_state state;
+        struct setup setup;
+
+        if (!is_gate_open(service) || !setup_derive_names(&setup, service))
+                return false;
+        setup_read_state(&setup, &state);
+        return state.phase == SERVICE_RUNNING;
+}
+
+/* In a named table, the newest file decides, and a host with another one skips the job. */
+const char *with_find_service(struct dlock *dlock, const struct job *job, const char *own_option, bool is_in_table)
+{
+        if (own_option)
+                return own_option;
+        if (is_in_table || !job_hosts_find_service(job, /* except_host= */ ""))
+                return NULL;
+        return job_hosts_find_service(job, hosts_own_name(dlock, job));
+}
+
+/* --- the tie --- */
+
+void tie_choose_service(struct tie *tie, const struct start *start, const struct job *job)
+{
+        const struct run_options *options = start->plan->options;
+        const char *service = with_find_service(start->lease->dlock, job, options->with, options->table_hash != 0);
+
+        tie->service[0] = '\0';
+        text_add(tie->service, sizeof(tie->service), "%s", service ?: "");
+}
+
+struct conclusion tie_explain_absence(const struct tie *tie, const struct run_plan *plan)
+{
+        const char *remark = plan->options->with ? "" : ", and the job has --with on other hosts";
+
+        return conclusion_make(EXIT_SUCCESS, "%s: %s does not run on this host%s", plan->label, tie->service, remark);
+}
+
+/* The old primary of a database counts as running until its next check, so only a new check is of use. */
+static bool await_new_check(const struct tie *tie, struct lease *lease, uint64_t until_wall_ms)
+{
+        const uint64_t asked_at_ms = clock_monotonic_ms();
+
+        (void)runs_file_lock(tie->runs_fd, RUNS_WANTS_CHECK);
+        while (!tie_has_service_left(tie) && with_is_running(tie->service)) {
+                if (runs_file_get_checked_ms(tie->runs_fd) >= asked_at_ms) {
+                        runs_file_unlock(tie->runs_fd, RUNS_WANTS_CHECK);
+                        return true;
+                }
+                if (lease->gives_up || clock_wall_ms() >= until_wall_ms)
+                        break;
+                lease_pause(lease, clock_boottime_ms() + CHECK_LOOK_MS);
+        }
+        return false;
+}
+
+struct step tie_begin(struct tie *tie, const struct start *start, uint64_t until_wall_ms)
+{
+        PHRASE_SCOPE;
+        const struct run_plan *plan = start->plan;
+
+        if (!tie_has_service(tie))
+                return step_go();
+
+        tie->runs_fd = runs_file_open(AT_FDCWD, mark_path(tie->service, MARK_RUNS));
+        tie->is_tied = tie->runs_fd >= 0;
+        /* The lock comes before the test that the file still exists, so dlock-runs@ cannot overlook this run. */
+        if (!tie->is_tied || !runs_file_lock(tie->runs_fd, RUNS_AT_WORK) ||
+            !await_new_check(tie, start->lease, until_wall_ms))
+                return step_again(conclusion_make(EXIT_SUCCESS, "%s: %s has not passed a new check on this host",
+                                                  plan->label, tie->service));
+
+        /* A disk of the service may have come to cover the directory. */
+        if (plan->directory && chdir(plan->directory) < 0)
+                return step_end(start_conclude_not_run(
+                        start, LEASE_EXIT_FAILED, phrase("cannot enter %s: %s", plan->directory, strerror(errno))));
+        return step_go();
+}
+
+bool tie_has_service_left(const struct tie *tie)
+{
+        return tie->is_tied && (!is_gate_open(tie->service) || runs_file_get_checked_ms(tie->runs_fd) == 0);
+}
+
+void tie_end(struct tie *tie, const struct run_plan *plan)
+{
+        if (!tie->is_tied)
+                return;
+        run_leave_directory(plan);
+        (void)close(tie->runs_fd);
+        tie->is_tied = false;
+}

@@ -1,0 +1,10 @@
+/* runs.h - the stop command of dlock-runs@NAME, which keeps the disks of a service mounted until the runs of its jobs
+ * have ended (SAFETY.md L48).
+ *
+ * A backup that lost its disk would see an empty directory, and might still succeed. Each mount of the group is ordered
+ * before this unit, so systemd unmounts it only after this command. A run stops by itself (dlockctl/run/with.h). This
+ * command kills only one that has not, or all of them if the lease is about to end. */
+#pragma once
+
+/* Returns when no run of this service is left, or a few seconds after the last of them got SIGKILL. */
+void runs_see_off(const char *service);

@@ -1,0 +1,253 @@
+"""Backups of Debian's PostgreSQL follow the database through faults, set up as the guides say. One is due each minute."""
+import json
+import time
+
+import layer
+from dlock import wait_for_voters
+from lab import wait_until
+from layer import POSTGRESQL
+from services import CLUSTER, POSTGRES, listed, problems, service_hosts, wait_for_problem, wait_for_state
+from shared_disk import cut_power, shared_disk
+from test_guides import here, section, type_in
+
+MOUNT = "/var/lib/postgresql"
+DUMPS = "/var/backups/postgresql"
+DATA = f"{MOUNT}/{POSTGRESQL}/main"
+PRIMARY = POSTGRES._replace(name="primary")
+# A run that ignores SIGTERM, has no file on the disk, and notes each moment at which the disk is gone.
+WITNESS = f"""#!/bin/sh
+cd /
+trap '' TERM
+echo $$ >/run/witness.pid
+while :; do mountpoint -q {MOUNT} || date >>/run/disk-was-gone; sleep 0.02; done
+"""
+
+
+def sql(host, statement: str) -> str:
+    return host.out(["psql", "-XAtqc", statement], user="postgres")
+
+
+def each_minute(example: str) -> str:
+    return here(example).replace("@daily", "'* * * * *'")
+
+
+def runs(host, job: str = "dump") -> list[dict]:
+    """The newest comes first."""
+    return json.loads(host.run(f"dlockctl --json jobs {job}", check=False).stdout or "{}").get("runs", [])
+
+
+def find_holder(hosts, service=POSTGRES):
+    def found():
+        entry = listed(hosts[0], service)
+        is_settled = entry.get("state") == "running" and len(entry["next"]) >= len(hosts) - 1
+        return is_settled and next(host for host in hosts if host.name == entry["host"])
+    return wait_until(found, f"{service.name} to run, and the other hosts to wait", 240)
+
+
+def wait_for_second(second: int) -> int:
+    """Only the clock brings a due time. Returns the next one."""
+    time.sleep((second - time.time()) % 60)
+    return (int(time.time()) // 60 + 1) * 60_000
+
+
+def wait_for_dump(hosts, due_ms: int):
+    """Returns the host that has made a dump for this due time or a later one."""
+    def found():
+        time.sleep(1)
+        return [run for run in runs(hosts[0]) if run.get("due_wall_ms", 0) >= due_ms and run["result"] == "ok"]
+    run = wait_until(found, "a dump", 240)[-1]
+    (host,) = [host for host in hosts if host.name == run["host"]]
+    assert "CREATE TABLE public.marker" in host.out(f"cat $(ls {DUMPS}/*.sql | tail -1)")
+    print(f"      {host.name} has made the dump {(run['since_wall_ms'] - due_ms) / 1000:.1f} s after the due time", flush=True)
+    return host
+
+
+def check_history(host, may_miss: int = 0) -> None:
+    """Each due time has one success. An outage of more than a minute gets one for all its due times."""
+    history = runs(host)
+    done = sorted(run["due_wall_ms"] for run in history if run["result"] == "ok")
+    missed = sum(run["missed"] for run in history)
+    assert len(set(done)) == len(done) and missed <= may_miss, history
+    assert len(done) + missed == (done[-1] - done[0]) // 60_000 + 1, history
+
+
+def others(hosts, host) -> list:
+    return [each for each in hosts if each is not host]
+
+
+def begin_witness(holder):
+    holder.run("rm -f /run/witness.pid")
+    waiting = holder.start("dlockctl job run witness")
+    wait_until(lambda: holder.ok("test -s /run/witness.pid"), "the witness to run")
+    return waiting
+
+
+def check_witness(holder, waiting) -> None:
+    waiting.communicate(timeout=120)
+    assert runs(holder, "witness")[0]["result"] == "stopped", runs(holder, "witness")
+    assert not holder.ok("kill -0 $(cat /run/witness.pid)") and not holder.ok("test -e /run/disk-was-gone")
+
+
+def a_standby_hides_the_command_and_refuses_a_run(hosts) -> None:
+    holder = find_holder(hosts)
+    standby = others(hosts, holder)[0]
+    refusal = standby.run("dlockctl job run dump", check=False)
+    assert refusal.returncode == 1 and f"which is on {holder.name}" in refusal.stderr, refusal
+    assert holder.out("dlockctl --complete job add --with '' 2>&1", check=False).startswith("postgresql")
+    assert wait_for_dump(hosts, wait_for_second(59)) is holder
+
+
+def a_move_around_the_due_time_gives_one_run_and_keeps_the_disk_for_the_last(hosts) -> None:
+    holder = find_holder(hosts)
+    waiting = begin_witness(holder)
+    holder.run(f"systemctl restart {CLUSTER} && kill -0 $(cat /run/witness.pid)")
+    due_ms = wait_for_second(57)
+    moving = holder.start("dlockctl service move postgresql", bound=240)
+    for host in hosts:
+        wait_until(lambda host=host: host.ok("pgrep -f '^dlockctl run --at: dump waits'"), "a start that waits")
+        assert not host.ok("pgrep -f 'pg_dum[p]'")
+    moving.communicate(timeout=240)
+    check_witness(holder, waiting)
+    assert wait_for_dump(hosts, due_ms) is find_holder(hosts) is not holder
+
+
+def a_drain_around_the_due_time_gives_one_run(hosts) -> None:
+    holder = find_holder(hosts)
+    due_ms = wait_for_second(57)
+    holder.run("dlockctl drain && dlockctl undrain", bound=240)
+    assert wait_for_dump(hosts, due_ms) is not holder
+
+
+def a_reboot_around_the_due_time_gives_one_run(hosts) -> None:
+    holder = find_holder(hosts)
+    due_ms = wait_for_second(57)
+    holder.reboot()
+    assert wait_for_dump(others(hosts, holder), due_ms)
+
+
+def a_stop_of_the_mount_waits_for_the_run(hosts) -> None:
+    holder = find_holder(hosts)
+    waiting = begin_witness(holder)
+    holder.run("systemctl stop var-lib-postgresql.mount")
+    check_witness(holder, waiting)
+    wait_until(lambda: holder.is_active(CLUSTER, "dlock-runs@postgresql"), "the service to be back")
+
+
+def a_cut_off_host_ends_the_run_before_it_unmounts(hosts) -> None:
+    holder = find_holder(hosts)
+    waiting = begin_witness(holder)
+    holder.lab.cut(holder)
+    wait_until(lambda: not holder.ok(f"mountpoint {MOUNT}"), "the unmount")
+    assert not holder.ok("kill -0 $(cat /run/witness.pid)") and not holder.ok("test -e /run/disk-was-gone")
+    holder.lab.heal()
+    waiting.communicate(timeout=120)
+    assert wait_for_dump(hosts, int(time.time()) // 60 * 60_000 + 60_000) is find_holder(hosts)
+
+
+def a_power_cut_gives_one_run(hosts) -> None:
+    holder = find_holder(hosts)
+    wait_for_voters(holder, None, 3)
+    holder.run("sync")
+    check_history(holder)
+    due_ms = wait_for_second(57)
+    holder.lab.cut(holder)
+    cut_power(holder, MOUNT)
+    wait_for_dump(others(hosts, holder), due_ms)
+    holder.lab.heal()
+    holder.boot()
+
+
+@layer.needs("servers")
+def test_dumps_follow_postgresql_on_a_shared_disk(labs) -> None:
+    lab, hosts = service_hosts(labs, POSTGRES)
+    with shared_disk(lab):
+        copy, add = section("dlock-services", "POSTGRESQL ON A SHARED DISK")
+        wait_until(lambda: all(host.ok("pg_isready") for host in hosts), "a server on each host")
+        sql(hosts[0], "CREATE TABLE marker ()")
+        type_in(hosts[0], copy)
+        for host in hosts:
+            type_in(host, here(add), bound=240)
+            host.write("/usr/local/sbin/witness", WITNESS, 0o755)
+            host.run("dlockctl job add witness @yearly --with postgresql -- witness")
+        for host in hosts:
+            type_in(host, each_minute(*section("dlock-jobs", "A JOB BESIDE A SERVICE")) + "sync")
+        for step in (a_standby_hides_the_command_and_refuses_a_run,
+                     a_move_around_the_due_time_gives_one_run_and_keeps_the_disk_for_the_last,
+                     a_drain_around_the_due_time_gives_one_run,
+                     a_reboot_around_the_due_time_gives_one_run,
+                     a_stop_of_the_mount_waits_for_the_run,
+                     a_cut_off_host_ends_the_run_before_it_unmounts,
+                     a_power_cut_gives_one_run):
+            print(f"    {time.strftime('%T')} {step.__name__.replace('_', ' ')}", flush=True)
+            step(hosts)
+        # After the power cut, multi-mount protection keeps the database down for more than a minute.
+        holder = find_holder(hosts)
+        check_history(holder, may_miss=1)
+        holder.run("dlockctl service stop postgresql")
+
+
+test_dumps_follow_postgresql_on_a_shared_disk.takes_long = True
+
+
+def make_replica(host, primary) -> None:
+    host.run(f"systemctl stop {CLUSTER} && rm -r {DATA}")
+    host.run(f"pg_basebackup -h {primary.address} -c fast -RD {DATA}", user="postgres")
+    host.run(f"systemctl start {CLUSTER} && sync")
+
+
+def promote(host) -> None:
+    assert sql(host, "SELECT pg_promote()") == "t"
+
+
+@layer.needs("servers")
+def test_dumps_follow_the_primary_of_a_replicated_postgresql(labs) -> None:
+    _, hosts = service_hosts(labs)
+    one, two = pair = hosts[1:]
+    for host in pair:
+        host.run(f"pg_conftool set listen_addresses '*' && echo host replication all 10.77.0.0/24 trust "
+                 f">>/etc/postgresql/{POSTGRESQL}/main/pg_hba.conf && systemctl enable --now postgresql")
+    wait_until(lambda: one.ok("pg_isready"), "the primary")
+    sql(one, "CREATE TABLE marker ()")
+    one.run("cd / && runuser -u postgres -- createuser dlock-watch")
+    make_replica(two, one)
+    for host in pair:
+        type_in(host, each_minute(*section("dlock-jobs-reference", "FOLLOW A SERVICE")) + "sync", bound=240)
+
+    # The switch-over comes just after a check. The next regular one would come long after the due time.
+    one.write("/etc/systemd/system/dlock-check@primary.service.d/rare.conf", "[Service]\nEnvironment=EVERY=10min\n")
+    one.run("systemctl daemon-reload && systemctl restart dlock-check@primary")
+    assert find_holder(pair, PRIMARY) is one
+    assert wait_for_dump(pair, wait_for_second(59)) is one
+    promote(two)
+    make_replica(one, two)
+    assert wait_for_dump(pair, wait_for_second(59)) is two
+    assert runs(one)[0]["host"] == two.name and [run["result"] for run in runs(one)].count("failed") == 0
+    one.run("rm /etc/systemd/system/dlock-check@primary.service.d/rare.conf && systemctl daemon-reload && "
+            "systemctl restart dlock-check@primary")
+
+    # A replica cannot take the service, so the primary has it again after its reboot.
+    due_ms = wait_for_second(57)
+    two.reboot()
+    wait_for_dump(pair, due_ms + 60_000)
+    check_history(one, may_miss=1)
+
+    due_ms = wait_for_second(57)
+    two.power_cut()
+    promote(one)
+    assert wait_for_dump([one], due_ms) is one
+
+    # The target is down for 25 s. The third try comes after that, and before the next due time.
+    due_ms = wait_for_second(57)
+    one.run(f"chmod 500 {DUMPS} && systemd-run -q --on-active=28 --timer-property=AccuracySec=100ms chmod 700 {DUMPS}")
+    wait_for_dump([one], due_ms)
+    assert [run["result"] for run in runs(one) if run["due_wall_ms"] == due_ms] == ["ok", "failed", "failed"], runs(one)
+
+    one.run("dlockctl job add late '* * * * *' --with primary --late-after 1s -- true && dlockctl service stop primary")
+    assert "timer" not in wait_for_problem(one, "job-missed", "late is late", "It needs primary to run")["text"]
+    one.run("dlockctl service start primary")
+    wait_for_state(one, PRIMARY, "running")
+    wait_until(lambda: not [each for each in problems(one) if each["subject"] == "late"], "a run to make up for it")
+    assert "the job dump has --with primary" in one.run("dlockctl service remove primary").stderr
+
+
+test_dumps_follow_the_primary_of_a_replicated_postgresql.takes_long = True
