@@ -24,6 +24,27 @@ expect() { # WHAT COMMAND...
 stops_sockets_first() { ! grep -rnE 'systemctl (stop|disable --now) .*\.service .*\.socket' README.md $man; }
 expect 'a node is stopped before its sockets' stops_sockets_first
 
+# An edit at a wrong line leaves a paragraph that begins in mid-sentence. Only these names may begin one in lower case.
+lower_names='^(dlock|libdlock|systemd|apt|curl|keepalived|needrestart|nginx|pip|podman|ssh|unattended-upgrades)([^a-z]|ctl|d |$)'
+# In mdoc, a paragraph follows .Pp, a heading, or an item that is no bullet and no row. In Markdown, it follows an empty line.
+begins_each_paragraph() {
+        LC_ALL=C awk -v names="$lower_names" '
+                FNR == 1 { is_code = begins = depth = 0; is_markdown = FILENAME ~ /\.md$/ }
+                is_markdown && /^```/ { is_code = !is_code }
+                begins && !is_code && /^[a-z,;:)]/ && $0 !~ names { print FILENAME ":" FNR ": " $0; failed = 1 }
+                /^\.Bl / { has_tags[++depth] = /-tag/ }
+                /^\.El/ { depth-- }
+                { begins = is_markdown ? /^(#.*)?$/ : /^\.(Pp|Sh|Ss)( |$)/ || (/^\.It / && has_tags[depth]) }
+                END { exit failed }' "$@"
+}
+expect 'a paragraph begins in mid-sentence' begins_each_paragraph README.md $man/*
+printf '.El\n.Pp\nthe lock was lost.\n' >"$scratch/garbled.1"
+printf 'A sentence.\n\nthe lock was lost.\n' >"$scratch/garbled.7.md"
+is_refused() { ! begins_each_paragraph "$1"; }
+for page in garbled.1 garbled.7.md; do
+        expect "the paragraph of $page passes" is_refused "$scratch/$page"
+done
+
 # --- dlockctl(1) ---
 "$build/dlockctl" help --all >"$scratch/help"
 for command in $(sed -n '/^  [a-z]/s/^  \([a-z-]*\)[ ,].*/\1/p' "$scratch/help"); do "$build/dlockctl" help --all $command; done >>"$scratch/help"
