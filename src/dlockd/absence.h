@@ -30,6 +30,6 @@ struct absences {
 void absence_tick(struct daemon *daemon);
 /* Returns for how long this member has been absent, or 0 if it is present. */
 uint64_t absence_ms(const struct daemon *daemon, uint64_t node);
-/* Returns true if this node leads, and the given node is a learner that has not answered for ten election timeouts. An
+/* Returns true if this node leads, and the given node is a learner that has not answered for five election timeouts. An
  * open link proves nothing, because the kernel keeps the connections of a stopped process open. */
 bool absence_is_silent(const struct daemon *daemon, uint64_t node);

@@ -1,8 +1,9 @@
 /* reach_absence.c - a voter can be absent in two ways.
  *
  *   unlinked   Neither this node nor any reporting voter has a link to it, as after a crash.
- *   silent     It has a link, but does not answer. The kernel keeps the connections of a frozen process open. Only the
- *              leader notices this, because only the leader expects answers. The other nodes believe the leader.
+ *   silent     It has a link, but does not answer. The kernel keeps the connections of a frozen process open. Only a
+ *              node that expects answers notices this: the leader, or without one, a voter that asks for votes. The
+ *              other nodes believe these.
  *
  * In both cases, a restart of this node or a change of the leader must not reset the time of the absence
  * (SAFETY.md O2). So a known absence is carried over from the last check, or from the report of another voter. */
@@ -122,6 +123,55 @@ static bool measure_silence(const struct reach_evidence *evidence, uint64_t vote
         return false;
 }
 
+/* Returns when the voter last answered in this canvass, or -1 if it has not. */
+static int64_t find_answer_ms(const struct reach_canvass *canvass, uint64_t voter)
+{
+        for (size_t i = 0; i < ARRAY_SIZE(canvass->answers); i++)
+                if (canvass->answers[i].voter == voter)
+                        return canvass->answers[i].at_ms;
+
+        return -1;
+}
+
+static bool measure_silence_in_canvass(const struct reach_evidence *evidence, uint64_t voter,
+                                       struct reach_absence *ret_absence)
+{
+        const struct reach_absence *known = find_known_absence(evidence, voter);
+        const int64_t answer_ms = find_answer_ms(evidence->canvass, voter);
+        const int64_t since_ms = MAX(answer_ms, evidence->canvass->since_ms);
+        const bool is_silent =
+                (uint64_t)(evidence->now_ms - since_ms) >= REACH_SILENT_TIMEOUTS * evidence->election_timeout_ms;
+
+        /* As for a new leader, only an answer ends a known absence. */
+        if (known && (is_silent || answer_ms < 0)) {
+                *ret_absence = *known;
+                return true;
+        }
+
+        /* Without a link of its own, this node has not asked that voter. */
+        if (!is_silent || !raft_is_linked(evidence->raft, voter))
+                return false;
+
+        *ret_absence = (struct reach_absence){ .voter = voter, .since_ms = since_ms, .was_seen = true };
+        return true;
+}
+
+/* For a node that has neither a leader nor a vote. It sends no report, so no voter can believe it in turn. */
+static bool believe_voters(const struct reach_evidence *evidence, uint64_t voter, struct reach_absence *ret_absence)
+{
+        for (size_t i = 0; i < ARRAY_SIZE(evidence->reports->received); i++) {
+                const struct reach_report *report = &evidence->reports->received[i];
+                const struct reach_absence *told = reach_report_find_absence(report, voter);
+
+                if (told && is_trusted(evidence, report)) {
+                        *ret_absence = *told;
+                        return true;
+                }
+        }
+
+        return false;
+}
+
 static const struct reach_report *find_leader_report(const struct reach_evidence *evidence)
 {
         const uint64_t leader = raft_leader(evidence->raft);
@@ -163,6 +213,13 @@ bool reach_absence_find(const struct reach_evidence *evidence, uint64_t voter, s
 
         if (raft_role(evidence->raft) == RAFT_LEADER)
                 return measure_silence(evidence, voter, ret_absence);
+
+        if (evidence->canvass->is_running)
+                return measure_silence_in_canvass(evidence, voter, ret_absence);
+
+        const bool has_vote = raft_configuration_votes(raft_configuration(evidence->raft), raft_id(evidence->raft));
+        if (!has_vote && !raft_has_quorum(evidence->raft) && believe_voters(evidence, voter, ret_absence))
+                return true;
 
         return believe_leader(evidence, voter, ret_absence);
 }
