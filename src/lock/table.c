@@ -654,6 +654,34 @@ struct delay_record *lock_table_get_delay(const struct lock_table *table, const 
         return RB_FIND(delay_record_tree, (struct delay_record_tree *)&table->delays, &probe);
 }
 
+static const struct delay_record *find_delay_after(const struct lock_table *table, const struct lock_name *after)
+{
+        struct delay_record probe = { .name = *after };
+        struct delay_record *delay = RB_NFIND(delay_record_tree, (struct delay_record_tree *)&table->delays, &probe);
+
+        return delay && strcmp(delay->name.text, after->text) == 0 ? RB_NEXT(delay_record_tree, NULL, delay) : delay;
+}
+
+static const struct queue_record *find_queue_after(const struct lock_table *table, const struct lock_name *after)
+{
+        struct queue_record probe = { .name = *after };
+        struct queue_record *queue = RB_NFIND(queue_tree, (struct queue_tree *)&table->queues, &probe);
+
+        return queue && strcmp(queue->name.text, after->text) == 0 ? RB_NEXT(queue_tree, NULL, queue) : queue;
+}
+
+bool lock_table_next_delayed_or_queued(const struct lock_table *table, const struct lock_name *after, struct lock_name *ret_name)
+{
+        const struct delay_record *delay = find_delay_after(table, after);
+        const struct queue_record *queue = find_queue_after(table, after);
+
+        if (delay && (!queue || strcmp(delay->name.text, queue->name.text) < 0))
+                *ret_name = delay->name;
+        else if (queue)
+                *ret_name = queue->name;
+        return delay || queue;
+}
+
 struct delay_record *lock_table_next_delay(struct lock_table *table, struct delay_record *delay)
 {
         return delay ? RB_NEXT(delay_end_tree, &table->delay_ends, delay) : RB_MIN(delay_end_tree, &table->delay_ends);

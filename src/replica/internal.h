@@ -14,6 +14,7 @@
 #include "replica/entry.h"
 #include "replica/evict.h"
 #include "replica/guests.h"
+#include "replica/lease_hints.h"
 #include "replica/process.h"
 #include "replica/question.h"
 #include "replica/question_flow.h"
@@ -101,6 +102,7 @@ struct replica {
         uint64_t timed_term;                 /* the term of this node's leadership in which all sessions have a timer; 0: none */
         size_t unheard_count;                /* of the timers that this leader has inherited, those that no renewal has restarted */
         struct roll_call roll_call;
+        struct lease_hints lease_hints;
         struct chores chores;
         uint64_t freed_last;                 /* the ended session that had its turn last; 0: the first one is next */
         uint64_t expiry_round, expiry_asked; /* the proof of leadership that is waited for, and when it was asked for; ROUND 0: none */

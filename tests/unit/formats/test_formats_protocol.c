@@ -113,6 +113,7 @@ static void expect_reads(void)
         REQUEST(WIRE_BACKUP, .min_index = 13, .backup = 14, .offset = 15);
         REQUEST(WIRE_JOBS, READ, .after = TEXT("after"), .exact = true);
         REQUEST(WIRE_USER_NAME, READ);
+        REQUEST(WIRE_UNHELD, READ, .after = TEXT("after"));
 }
 
 static void expect_administration(void)
