@@ -7,6 +7,7 @@
 
 #define ON " on "
 #define COLON ": "
+#define EVICTED_BY " evicted by "
 
 void requester_add(char *text, size_t size, const char *principal, const struct holder *holder, bool doubts_host)
 {
@@ -32,6 +33,17 @@ bool requester_parse(const char *text, struct requester *ret_who)
         if (!on || on > end)
                 return copy_part(ret_who->user, text, end);
         return copy_part(ret_who->user, text, on) && copy_part(ret_who->host, on + strlen(ON), end);
+}
+
+bool requester_find_operator(const char *kind, const char *detail, struct requester *ret_who)
+{
+        const char *evicted_by = strcmp(kind, "evict") == 0 ? strstr(detail, EVICTED_BY) : NULL;
+
+        if (evicted_by)
+                return requester_parse(evicted_by + strlen(EVICTED_BY), ret_who);
+        if (strcmp(kind, "break") != 0)
+                return false;
+        return requester_parse(text_after(detail, "at once, ") ?: detail, ret_who);
 }
 
 const char *requester_find(const char *text, struct requester *ret_who)

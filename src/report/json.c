@@ -119,7 +119,8 @@ struct json_object *tool_json_member(const struct member *member)
                            JSON_TOKEN("level", member->level), JSON_TEXT("host", member->host),
                            JSON_TEXT("link", member->link.kind), JSON_TEXT("key", member->link.key),
                            JSON_BOOL("guest", member->link.guest), JSON_TEXT("version", member->version),
-                           JSON_TEXT("host_name", member->link.host_name));
+                           JSON_TEXT("host_name", member->link.host_name),
+                           JSON_STRING("condition", member_condition(member)));
 }
 
 /* Describes each pair of voters that cannot reach each other. */
@@ -135,6 +136,16 @@ static struct json_object *list_gaps(const struct members *members)
                         return list;
                 (void)json_object_array_add(list, json_object_new_string(gap));
         }
+}
+
+struct json_object *tool_json_missing(const struct members *members)
+{
+        struct json_object *list = json_object_new_array();
+
+        for (size_t i = 0; i < members->count; i++)
+                if (member_is_missing(&members->all[i]))
+                        (void)json_object_array_add(list, json_object_new_string(members->all[i].name));
+        return list;
 }
 
 /* Returns -1 if the list is not from the leader, which alone knows the connected voters. */
@@ -154,19 +165,20 @@ struct json_object *tool_json_status(const struct dlock_answer *answer, const st
         PHRASE_SCOPE;
         struct json_object *warnings = list_gaps(members);
 
-        return JSON_OBJECT(
-                JSON_TEXT("node", status->node), JSON_TEXT("role", status->role), JSON_NUMBER("term", status->term),
-                JSON_NUMBER("commit", status->commit), JSON_NUMBER("applied", status->applied),
-                JSON_TEXT("leader", status->leader), JSON_AGE("leader_age_ms", status->leader_age_ms),
-                JSON_TEXT("cluster", status->cluster), JSON_NUMBER("log_first", status->log_first),
-                JSON_NUMBER("log_last", status->log_last), JSON_NUMBER("locks", status->locks),
-                JSON_NUMBER("voters", status->voters), JSON_NUMBER("members", status->members),
-                JSON_TEXT("version", status->version), JSON_TEXT("server", answer->server),
-                JSON_BOOL("majority", *status->leader != 0), JSON_AGE("voters_connected", members->connected),
-                JSON_TEXT("no_grants", members->no_grants), JSON_TEXT("host", node ? node->host : NULL),
-                JSON_TEXT("leader_host", leading ? leading->host : NULL),
-                JSON_TEXT("host_name", node ? node->link.host_name : NULL),
-                JSON_TEXT("leader_host_name", leading ? leading->link.host_name : NULL),
-                JSON_BOOL("guest", node && node->link.guest), JSON_AGE("may_fail", spare),
-                JSON_TOKEN("maps_equal_index", maps_equal_index(members, status->node)), { "warnings", warnings });
+        return JSON_OBJECT(JSON_TEXT("node", status->node), JSON_TEXT("role", status->role),
+                           JSON_NUMBER("term", status->term), JSON_NUMBER("commit", status->commit),
+                           JSON_NUMBER("applied", status->applied), JSON_TEXT("leader", status->leader),
+                           JSON_AGE("leader_age_ms", status->leader_age_ms), JSON_TEXT("cluster", status->cluster),
+                           JSON_NUMBER("log_first", status->log_first), JSON_NUMBER("log_last", status->log_last),
+                           JSON_NUMBER("locks", status->locks), JSON_NUMBER("voters", status->voters),
+                           JSON_NUMBER("members", status->members), JSON_TEXT("version", status->version),
+                           JSON_TEXT("server", answer->server), JSON_BOOL("majority", *status->leader != 0),
+                           JSON_AGE("voters_connected", members->connected), JSON_TEXT("no_grants", members->no_grants),
+                           JSON_TEXT("host", node ? node->host : NULL),
+                           JSON_TEXT("leader_host", leading ? leading->host : NULL),
+                           JSON_TEXT("host_name", node ? node->link.host_name : NULL),
+                           JSON_TEXT("leader_host_name", leading ? leading->link.host_name : NULL),
+                           JSON_BOOL("guest", node && node->link.guest), JSON_AGE("may_fail", spare),
+                           JSON_TOKEN("maps_equal_index", maps_equal_index(members, status->node)),
+                           { "warnings", warnings }, { "missing", tool_json_missing(members) });
 }

@@ -48,5 +48,7 @@ struct json_object *tool_json_user(const char *principal, const char *host);
 struct json_object *tool_json_waiter(const struct dlock_row *row);
 struct json_object *tool_json_change(const struct dlock_change *change);
 struct json_object *tool_json_member(const struct member *member);
+/* The names of the members that do not answer, without guests. */
+struct json_object *tool_json_missing(const struct members *members);
 /* answer: a yes to DLOCK_OP_STATUS. members: may be &members_none. */
 struct json_object *tool_json_status(const struct dlock_answer *answer, const struct members *members);

@@ -112,7 +112,7 @@ static struct voter_count count_voters(const struct members *members)
                 if (!members->all[i].voter)
                         continue;
                 count.all++;
-                if (members->all[i].linked)
+                if (member_answers(&members->all[i]))
                         count.linked++;
         }
         return count;

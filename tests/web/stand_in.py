@@ -64,6 +64,18 @@ def job(name, results, minutes=1, late=False, hours_ago=5):
             "runs": [{**run, "user": "uid:0"} for run in runs]}
 
 
+def with_words(job):
+    """Texts of the usual length. The tests with real nodes look at the true ones."""
+    runs = [{"started": "2026-11-02 02:30:00", "host": run["host"], "took": "12 min", "took_ms": run["took_ms"], "kind": run["result"],
+             "result": run["result"] + (", status 1" if run["status"] else "")} | ({"by": run["by"]} if "by" in run else {}) for run in job["runs"]]
+    for run in runs:
+        run["result"] += f", by {run['by']['name']}" if "by" in run else ""
+    mark = "failed" if job["failing"] else "late" if job["late"] else "good"
+    advice = {"title": "Repeat", "before": "", "command": "dlockctl reset-period NAME", "after": ", then start it on any host"}
+    return job | {"words": runs[0] | {"schedule": "every day", "next": "-", "hosts": "-", "started": "yesterday 02:30", "host": job["host"],
+                                      "mark": mark, "timer_hosts": None, "runs": runs, "lines": [advice]}}
+
+
 def problem(kind, subject, text, command="dlockctl members", may_heal=False):
     return {"kind": kind, "subject": subject, "text": text, "command": command, "may_heal": may_heal,
             "since_wall_ms": round(time.time() * 1000) - 5 * 3600000}
@@ -188,7 +200,9 @@ class StandIn:
         late, limit = [each for each in self.jobs if each["late"]], int(query.get("limit", 1000))
         found = [each for each in (late if "late" in query else self.jobs) if each["job"] > query.get("after", "")]
         found.sort(key=lambda each: each["job"])
-        return 200, {"jobs": found[:limit], "next": found[limit - 1]["job"] if found[limit:] else None, "count": len(self.jobs), "late_count": len(late)}
+        found = [each for each in found if each["job"] == query.get("name", each["job"])]
+        return 200, {"jobs": [with_words(each) for each in found[:limit]], "utc_offset_min": time.localtime().tm_gmtoff // 60,
+                     "next": found[limit - 1]["job"] if found[limit:] else None, "count": len(self.jobs), "late_count": len(late)}
 
     def metrics(self):
         lines = []
@@ -211,9 +225,8 @@ class StandIn:
             return 200, self.services
         if path == "/v1/jobs":
             return self.list_jobs(query)
-        for each in self.jobs or []:
-            if urllib.parse.unquote(path) == f"/v1/jobs/{each['job']}":
-                return 200, each
+        if path == "/v1/unheld":
+            return 200, {"locks": [], "count": 0, "incomplete": False}
         if path.startswith("/v1/locks/"):
             return 200, self.show_lock(urllib.parse.unquote(path.removeprefix("/v1/locks/")))
         handle = {"/v1/nodes": self.show_nodes, "/v1/locks": self.list_locks}.get(path)

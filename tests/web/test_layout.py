@@ -68,7 +68,7 @@ def test_a_broken_lease_tells_when_its_lock_is_free_and_which_command_frees_it_n
         # Only the leader knows the rest of a lease.
         web.locks[0]["expires_ms"] = None
         web.change("granted", "other", 8)
-        page.wait_for("dialog", "in up to 1 h 1 min")
+        page.wait_for("dialog", "in up to 61 min")
 
 
 @needs_browser

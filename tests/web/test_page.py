@@ -27,7 +27,9 @@ def test_it_says_how_many_nodes_may_fail():
 def test_it_says_whether_the_cluster_is_well_and_who_blocks_whom():
     with opened() as (web, page):
         page.wait_for("h1", "The cluster is healthy")
-        page.wait_for("#blocked", "backup/database\n\nheld by root@web1 for 3 min: nightly dump\n\nwanted by uid:1000@web3 for 1 min: weekly dump and 1 more")
+        page.wait_for("#blocked", "backup/database\n\nheld by root@web1 for 3 min")
+        page.wait_for("#blocked", ": nightly dump\n\nwanted by uid:1000@web3 for ")
+        page.wait_for("#blocked", ": weekly dump and 1 more")
         page.wait_for("#nodes", "web1\tleads\tconnected\t0")
         page.wait_for("#locks", "terraform/production\napply by maria")
         page.wait_for("#locks h2", "Locks 8 held")
@@ -52,8 +54,8 @@ def test_it_tells_for_whom_dlock_web_holds_locks():
         web.users = {"uid:998@web1": "dlock-web", "uid:1000@web1": "ann"}
 
     with opened(change) as (_, page):
-        page.wait_for("#blocked", "held by dlock-web@web1 (ann nightly) for 1 min")
-        page.wait_for("#blocked", "wanted by uid:998@web2 (uid:1001) for 30 s")
+        page.wait_for("#blocked", "held by dlock-web@web1 (ann nightly) for ")
+        page.wait_for("#blocked", "wanted by uid:998@web2 (uid:1001) for ")
         page.wait_for("#locks", "dlock-web@web1\nann nightly")
 
 

@@ -22,9 +22,9 @@ SLIPS = [
     ("page/problems.js", "may_heal: mayEnd", "may_end: mayEnd", "may_end"),
     ("page/rules.js", "'v1/rules'", "'v1/rulez'", "v1/rulez"),
     ("page/services.js", "by('services-notes')", "by('service-notes')", "service-notes"),
-    ("page/text.js", "if (ms < SECOND)", "if (ms == SECOND)", "eqeqeq"),
+    ("page/text.js", "small === 0", "small == 0", "eqeqeq"),
     ("page/times.js", "const WIDTH", "const NEVER_USED = 1, WIDTH", "NEVER_USED"),
-    ("openapi.json", '"usual_ms": {', '"typical_ms": {', "usual_ms"),
+    ("openapi.json", '"timer_hosts": {', '"hosts_of_timer": {', "timer_hosts"),
 ]
 
 

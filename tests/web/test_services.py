@@ -128,10 +128,10 @@ def test_the_card_says_where_each_service_runs_since_when_and_where_it_would_go(
         page.wait_for("#services", "proxy was stopped by root on web5 at ")
         page.wait_for("#services", "db is stopped on web2: dpkg runs")
         page.wait_for("#services", HOSTILE[1])
-        page.wait_for("#services", "my-app\n\tweb1\trunning\t3 days\tweb2, web3\u00a0(unhealthy)")
+        page.wait_for("#services", "my-app\n\tweb1\trunning\t3 d 0 h\tweb2, web3\u00a0(unhealthy)")
         page.wait_for("#services", "nowhere\tstopped\t\tnobody\nAnother client is first in the queue.")
         page.wait_for("#services", "host3 and 5 more")
-        page.wait_for("#services", f"web4 is drained for 3 days: {HOSTILE[0]}")
+        page.wait_for("#services", f"web4 is drained for 3 d 0 h: {HOSTILE[0]}")
         assert page.run("document.querySelector('#services a').hash") == "#my%2Fapp"
         for width in (1280, 820, 390, 360):
             page.resize(width)

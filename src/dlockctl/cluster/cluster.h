@@ -28,6 +28,9 @@ struct invite_options {
 
 /* Prints the first problems, up to most. */
 void problems_print(const struct problems *problems, size_t most);
+/* The list of problems has a missing member only after LIMIT_AWAY_MS, but a person wants to see it at once. So this
+ * prints the members that have been missing for a shorter time, and returns their number. */
+size_t problems_print_missing(const struct members *members);
 /* "dlockctl status --problems". Returns the exit status. */
 int problems_show(struct tool *tool);
 

@@ -8,6 +8,7 @@
 #include "dlockctl/user_text.h"
 #include "last_hold.h"
 #include "locks.h"
+#include "report/lease_left.h"
 
 struct options {
         bool consistent;
@@ -291,6 +292,21 @@ static void end_json(struct json_object *object, uint64_t index, int64_t leader_
         tool_put_json(json_object_get(object));
 }
 
+/* As tool_request(). A person also gets the rest of a lease. A script may poll, and that would cost a round each time. */
+static int ask_for_page(struct tool *tool, const struct dlock_request *request, struct dlock_answer *ret_answer)
+{
+        const int code = tool_request(tool, request, ret_answer);
+
+        if (code != EXIT_YES || request->consistent || tool->json || !isatty(STDOUT_FILENO) || !lease_left_is_worth_asking(ret_answer))
+                return code;
+
+        const struct dlock_request second = lease_left_request(*request);
+
+        if (dlock_ask(tool->dlock, &second, ret_answer) == 0 && ret_answer->outcome == DLOCK_YES)
+                return EXIT_YES;
+        return tool_request(tool, request, ret_answer); /* the second request has freed the first answer */
+}
+
 /* Shows page after page, each as of its own moment. *object must be NULL; the caller frees it. */
 static int show_all(struct tool *tool, struct dlock_request *request, struct json_object **object)
 {
@@ -300,7 +316,7 @@ static int show_all(struct tool *tool, struct dlock_request *request, struct jso
         int code, first_code = -1;
 
         do {
-                code = tool_request(tool, request, &answer);
+                code = ask_for_page(tool, request, &answer);
                 if (code > EXIT_NO)
                         return code;
                 if (tool->json && !*object)

@@ -54,6 +54,7 @@ void top_nodes_take_links(struct top_nodes *nodes, const char *links)
                         if (node->id != link.id)
                                 continue;
                         (void)snprintf(node->host_name, sizeof(node->host_name), "%s", link.host_name);
+                        node->is_absent = link.absent_ms != 0;
                         (void)links_host_text(&link, node->name, node->host_text);
                 }
         }

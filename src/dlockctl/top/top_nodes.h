@@ -12,6 +12,7 @@ struct top_node {
         const char *state;     /* "leads", "votes", "learns", "stopped" or "not connected" */
         bool linked;           /* it is connected to the cluster */
         bool away;             /* it was stopped on purpose */
+        bool is_absent;        /* it does not answer the cluster. With a link, it is "silent" */
         uint64_t behind;       /* how many entries of the leader's log it lacks */
         unsigned behind_round; /* in which the leader told that; 0: it never did */
 
@@ -30,7 +31,7 @@ struct top_nodes {
 struct top_node *top_nodes_find(const struct top_nodes *nodes, const char *name);
 /* Rebuilds the table. A node that stays a member keeps what the other answers have told of it. */
 void top_nodes_take_members(struct top_nodes *nodes, const struct members *members, unsigned round);
-/* Takes the names of the hosts from the text of DLOCK_OP_LINKS. */
+/* Takes the names of the hosts, and who is absent, from the text of DLOCK_OP_LINKS. */
 void top_nodes_take_links(struct top_nodes *nodes, const char *links);
 /* Takes from the metrics of the node "sender" how far the others are behind. Only the leader counts that. */
 void top_nodes_take_lags(struct top_nodes *nodes, const char *metrics, const char *sender, unsigned round);

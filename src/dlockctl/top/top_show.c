@@ -123,6 +123,8 @@ static enum node_column choose_last_column(int width)
 /* A node that was stopped on purpose is "away", and needs no link to the cluster. */
 static const char *format_state(const struct top_node *node)
 {
+        if (node->linked && node->is_absent)
+                return "silent";
         return node->linked || node->away ? node->state : "no link";
 }
 
@@ -144,7 +146,7 @@ static void add_node_row(struct table *table, const struct top *top, const struc
         };
 
         table_add(table, cells);
-        if (has_answer(top) && !node->linked)
+        if (has_answer(top) && (!node->linked || node->is_absent))
                 table_mark_bad(table, STATE);
 }
 

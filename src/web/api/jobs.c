@@ -4,11 +4,14 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <time.h>
 
+#include "base/os/clock.h"
 #include "format/line.h"
 #include "format/rule.h"
 #include "report/job_state.h"
 #include "report/json.h"
+#include "web/api/job_shown.h"
 #include "web/api/merge.h"
 #include "web/api/outcome.h"
 #include "web/cluster/cluster.h"
@@ -20,10 +23,12 @@
 /* --- /v1/jobs --- */
 
 struct query {
+        const char *name; /* only this job; NULL: all */
         const char *after;
         uint64_t limit;
         bool only_late;
         bool wants_internal; /* also dlock's own jobs */
+        bool wants_words;
 };
 
 /* If the query is invalid, this answers the request and returns false. */
@@ -34,6 +39,8 @@ static bool read_query(struct server_request *request, struct query *ret_query)
                 { "internal", VALUE_FLAG, VALUE_IN(struct query, wants_internal), .expected = "1 or 0" },
                 { "late", VALUE_FLAG, VALUE_IN(struct query, only_late), .expected = "1 or 0" },
                 { "limit", VALUE_NUMBER, VALUE_IN(struct query, limit), .min = 1, .max = JOBS_MAX },
+                { "name", VALUE_POINTER, VALUE_IN(struct query, name) },
+                { "words", VALUE_FLAG, VALUE_IN(struct query, wants_words), .expected = "1 or 0" },
                 { 0 },
         };
 
@@ -68,18 +75,36 @@ struct page {
         bool has_more;
 };
 
-static void add_to_page(struct bytes *out, struct page *page, const struct job *job, uint64_t limit)
+/* A list has only the rows that the dashboard draws as bars. One job has all that "dlockctl jobs JOB" prints. */
+static struct json_object *describe_job(const struct job *job, const struct query *query)
 {
-        if (page->size == limit) {
+        struct json_object *object = jobs_json(job);
+
+        if (query->wants_words)
+                JSON_ADD(object, { "words", job_shown_json(job, query->name ? SIZE_MAX : LIMIT_JOB_RUNS) });
+        return object;
+}
+
+static void add_to_page(struct bytes *out, struct page *page, const struct job *job, const struct query *query)
+{
+        if (page->size == query->limit) {
                 page->has_more = true;
                 return;
         }
 
         if (page->size > 0)
                 line_put(out, ",");
-        put_json(out, jobs_json(job));
+        put_json(out, describe_job(job, query));
         memcpy(page->last_name, job->name, sizeof(page->last_name));
         page->size++;
+}
+
+static long find_utc_offset_min(void)
+{
+        struct tm now = { 0 };
+
+        (void)localtime_r(&(time_t){ (time_t)(clock_wall_ms() / 1000) }, &now);
+        return now.tm_gmtoff / 60;
 }
 
 static void put_page(struct bytes *out, const char *text, const struct query *query)
@@ -97,37 +122,58 @@ static void put_page(struct bytes *out, const char *text, const struct query *qu
                 if (job.late)
                         late_count++;
                 if (is_listed(query, &job))
-                        add_to_page(out, &page, &job, query->limit);
+                        add_to_page(out, &page, &job, query);
         }
 
         line_put(out, "],\"next\":");
         put_json(out, tool_json_text(page.has_more ? page.last_name : NULL));
+        if (query->wants_words)
+                line_printf(out, ",\"utc_offset_min\":%ld", find_utc_offset_min());
         line_printf(out, ",\"count\":%" PRIu64 ",\"late_count\":%" PRIu64 "}\n", count, late_count);
+}
+
+static void answer_list(struct server_request *request, const char *text)
+{
+        _cleanup_(bytes_done) struct bytes out = { 0 };
+        struct query query;
+
+        /* jobs_list() has checked the query. Reading it again saves keeping it. */
+        (void)read_query(request, &query);
+        tzset(); /* the words have local times, and the host may have got another zone since our start */
+        put_page(&out, text, &query);
+        server_answer(request, 200, "application/json", out.data, out.size);
 }
 
 static void on_list(const struct cluster_view *view, void *context)
 {
-        struct server_request *request = context;
-        _cleanup_(bytes_done) struct bytes out = { 0 };
-        struct query query;
+        if (view->last->outcome == DLOCK_YES)
+                answer_list(context, view->jobs);
+        else
+                outcome_answer(context, view->last);
+}
 
-        if (view->last->outcome != DLOCK_YES) {
-                outcome_answer(request, view->last);
-                return;
-        }
-
-        /* jobs_list() has checked the query. Reading it again saves keeping it. */
-        (void)read_query(request, &query);
-        put_page(&out, view->jobs, &query);
-        server_answer(request, 200, "application/json", out.data, out.size);
+static void on_list_of_one(const struct dlock_answer *answer, void *context)
+{
+        if (answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO)
+                answer_list(context, answer->data ? answer->data : "");
+        else
+                outcome_answer(context, answer);
 }
 
 void jobs_list(struct server_request *request)
 {
         struct query query;
 
-        if (read_query(request, &query))
+        if (!read_query(request, &query))
+                return;
+
+        if (query.name) {
+                const struct dlock_request question = jobs_request(query.name, /* after= */ NULL);
+
+                outcome_ask(request, &question, on_list_of_one);
+        } else {
                 outcome_look(request, VIEW_JOBS, on_list);
+        }
 }
 
 /* --- /v1/jobs/NAME --- */

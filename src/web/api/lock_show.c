@@ -3,6 +3,7 @@
  * A "showing" is one such request. It asks the cluster for the holders, and then for the waiters. That can take
  * megabytes, so only WEB_SHOWN_MAX showings ask at a time, and the others are queued.
  * With ?queue=0 it asks only for the holders, which is all that a program needs to follow a leader.
+ * A browser cannot send the names "." and ".." in a path, so GET /v1/lock?name=NAME does the same.
  *
  * server_json() answers the client, and takes over the JSON object. outcome_answer() answers with the cluster's error.
  * The showing is freed after its answer, or when its client leaves. */
@@ -12,6 +13,7 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
+#include "report/lease_left.h"
 #include "web/api/lock_row.h"
 #include "web/api/outcome.h"
 #include "web/api/routes.h"
@@ -22,9 +24,11 @@ struct showing {
         enum { SHOWING_QUEUED, SHOWING_ASKING } state;
         TAILQ_ENTRY(showing) link; /* while it is queued */
         struct server_request *request;
+        const char *lock; /* belongs to the request */
         bool wants_queue;
-        struct cluster_call *call;  /* the open request to the cluster */
-        struct json_object *object; /* the answer so far; NULL until the holders are known */
+        uint64_t holders_after, queue_after; /* where the two pages begin; 0: at the first */
+        struct cluster_call *call;           /* the open request to the cluster */
+        struct json_object *object;          /* the answer so far; NULL until the holders are known */
 };
 
 static TAILQ_HEAD(, showing) queued = TAILQ_HEAD_INITIALIZER(queued);
@@ -87,7 +91,7 @@ static struct json_object *describe_lock(const char *lock, const struct dlock_an
 
         JSON_ADD(object, { "slots", tool_json_slots(is_held, answer->slots) });
         JSON_ADD(object, JSON_TOKEN("free_in_ms", answer->free_in_ms));
-        JSON_ADD(object, { "holders", list_holders(answer) });
+        JSON_ADD(object, { "holders", list_holders(answer) }, JSON_BOOL("more_holders", answer->more));
         JSON_ADD(object, JSON_NUMBER("index", answer->index), JSON_AGE("leader_age_ms", answer->leader_age_ms));
         return object;
 }
@@ -107,24 +111,40 @@ static void on_waiters(const struct dlock_answer *answer, void *context)
         if (has_failed(answer)) {
                 outcome_answer(showing->request, answer);
         } else {
-                json_object_object_add(showing->object, "queue", list_waiters(answer));
+                JSON_ADD(showing->object, { "queue", list_waiters(answer) }, JSON_BOOL("more_waiters", answer->more));
                 server_json(showing->request, 200, TAKE_POINTER(showing->object));
         }
 
         free_and_begin_next(showing);
 }
 
-/* If the question cannot be sent, outcome_submit() answers the client. */
-static void ask_about(struct showing *showing, enum dlock_operation operation, cluster_handler handler)
+static struct dlock_request make_question(const struct showing *showing, enum dlock_operation operation)
 {
-        const struct dlock_request question = {
+        return (struct dlock_request){
                 .operation = operation,
-                .lock = showing->request->name,
+                .lock = showing->lock,
+                .after_token = operation == DLOCK_OP_QUEUE ? showing->queue_after : showing->holders_after,
                 .timeout_ms = WEB_SHOW_MS,
         };
+}
 
+/* If the question cannot be sent, outcome_submit() answers the client. */
+static void ask(struct showing *showing, struct dlock_request question, cluster_handler handler)
+{
         if (!outcome_submit(showing->request, &question, handler, showing, &showing->call))
                 free_and_begin_next(showing);
+}
+
+/* Without this answer, the first one still has all but the ends of the leases. */
+static void on_holders_with_leases(const struct dlock_answer *answer, void *context)
+{
+        struct showing *showing = context;
+
+        if (!has_failed(answer)) {
+                (void)json_object_put(showing->object);
+                showing->object = describe_lock(showing->lock, answer);
+        }
+        ask(showing, make_question(showing, DLOCK_OP_QUEUE), on_waiters);
 }
 
 /* Queued requests fail too, because they would get the same answer later. */
@@ -149,9 +169,13 @@ static void on_holders(const struct dlock_answer *answer, void *context)
                 free_and_begin_next(showing);
                 return;
         }
-        showing->object = describe_lock(showing->request->name, answer);
+        showing->object = describe_lock(showing->lock, answer);
+        if (showing->wants_queue && lease_left_is_worth_asking(answer)) {
+                ask(showing, lease_left_request(make_question(showing, DLOCK_OP_SHOW)), on_holders_with_leases);
+                return;
+        }
         if (showing->wants_queue) {
-                ask_about(showing, DLOCK_OP_QUEUE, on_waiters);
+                ask(showing, make_question(showing, DLOCK_OP_QUEUE), on_waiters);
                 return;
         }
         json_object_object_add(showing->object, "queue", json_object_new_array());
@@ -168,13 +192,15 @@ static void begin_next_showing(void)
         TAILQ_REMOVE(&queued, next, link);
         next->state = SHOWING_ASKING;
         asking_count++;
-        ask_about(next, DLOCK_OP_SHOW, on_holders);
+        ask(next, make_question(next, DLOCK_OP_SHOW), on_holders);
 }
 
-void locks_show(struct server_request *request)
+static void show_lock(struct server_request *request, const char *lock)
 {
         static const struct value fields[] = {
                 { "queue", VALUE_FLAG, VALUE_IN(struct showing, wants_queue), .expected = "1 or 0" },
+                { "holders_after", VALUE_NUMBER, VALUE_IN(struct showing, holders_after), .max = INT64_MAX },
+                { "queue_after", VALUE_NUMBER, VALUE_IN(struct showing, queue_after), .max = INT64_MAX },
                 { 0 },
         };
         struct showing *showing = alloc_zeroed(1, sizeof(*showing));
@@ -187,8 +213,24 @@ void locks_show(struct server_request *request)
 
         showing->state = SHOWING_QUEUED;
         showing->request = request;
+        showing->lock = lock;
         request->gone = on_client_left;
         request->context = showing;
         TAILQ_INSERT_TAIL(&queued, showing, link);
         begin_next_showing();
+}
+
+void locks_show(struct server_request *request)
+{
+        show_lock(request, request->name);
+}
+
+void locks_show_named_in_query(struct server_request *request)
+{
+        const char *name = server_query(request, "name");
+
+        if (name && name[0] != '\0')
+                show_lock(request, name);
+        else
+                server_problem(request, 400, "bad-name", "name is missing: expected the name of a lock.");
 }

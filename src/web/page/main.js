@@ -2,7 +2,7 @@
 
 /** The shortest time between two redraws. */
 const PACE = 250;
-const HIDDEN_PACE = 30 * SECOND;
+const HIDDEN_PACE = 10 * SECOND;
 
 let planned = 0;
 let shown = 0;
@@ -20,10 +20,12 @@ function render() {
     clearTimeout(planned);
     planned = 0;
     shown = Date.now();
-    for (const part of [showVerdict, showJobs, showNodes, showRules, showServices, showBlocked, showLocks, showTimes, showChanges, showFooter])
-        part();
-    if (by('lock').open)
-        showOpened();
+    keepingFocus(() => {
+        for (const part of [showVerdict, showAge, showJobs, showNodes, showRules, showServices, showBlocked, showLocks, showTimes, showChanges, showFooter])
+            part();
+        if (by('lock').open)
+            showOpened();
+    });
 }
 
 /** Whoever looks at the page again sees the present first. */
@@ -43,7 +45,9 @@ function wake() {
 document.addEventListener('visibilitychange', wake);
 for (const input of ['pointerdown', 'keydown'])
     document.addEventListener(input, stir);
-setInterval(() => document.hidden || isQuiet() || changed(), SECOND);
+// The times of an open lock run on, also on a quiet page.
+setInterval(() => document.hidden || (isQuiet() && !by('lock').open) || changed(), SECOND);
 // The tab of a hidden page is still seen.
 setInterval(() => document.hidden && problemsLoad.now().then(() => document.hidden && problemsLoad.stop()), HIDDEN_PACE);
+takeSearchFromAddress();
 wake();

@@ -29,11 +29,20 @@ function total(list) {
     return list.reduce((sum, range) => sum + range.count, 0);
 }
 
+/** The limits of the ranges are round: "10 ms", "30 min", "7 d".
+ * @type {(ms: number) => string} */
+function limitName(ms) {
+    /** @type {[number, string][]} */
+    const units = [[DAY, 'd'], [HOUR, 'h'], [MINUTE, 'min'], [SECOND, 's']];
+    const [size, name] = units.find(([each]) => ms % each === 0) ?? [1, 'ms'];
+    return `${Math.round(ms / size)} ${name}`;
+}
+
 /** "30 s": the quantile for this part.
  * @type {(list: TimeRange[], part: number) => string} */
 function within(list, part) {
     const place = list.findIndex((_, last) => total(list.slice(0, last + 1)) >= part * total(list));
-    return place < list.length - 1 ? duration(list[place].limit) : `more than ${duration(list.at(-2).limit)}`;
+    return place < list.length - 1 ? limitName(list[place].limit) : `more than ${limitName(list.at(-2).limit)}`;
 }
 
 /** @type {(list: TimeRange[]) => SVGElement[]} */
@@ -51,7 +60,7 @@ function bars(list) {
 function labels(list) {
     const step = WIDTH / list.length;
     return list.flatMap((range, place) => NAMED.includes(range.limit)
-        ? [drawn('text', { x: (place + 1) * step, y: HEIGHT + 14 }, duration(range.limit)), drawn('path', { d: `M${(place + 1) * step} ${HEIGHT}v3` })] : []);
+        ? [drawn('text', { x: (place + 1) * step, y: HEIGHT + 14 }, limitName(range.limit)), drawn('path', { d: `M${(place + 1) * step} ${HEIGHT}v3` })] : []);
 }
 
 /** @type {(title: string, list: TimeRange[], none: string) => HTMLElement} */

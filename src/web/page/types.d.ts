@@ -12,18 +12,21 @@ type Fact = [title: string, value: Node | string | number | false];
 /** The TypeScript of Debian 12 does not know these functions of AbortSignal. */
 type NewAbortSignal = typeof AbortSignal & { any(signals: AbortSignal[]): AbortSignal, timeout(ms: number): AbortSignal };
 
+/** The Makefile makes it of src/report/durations.def. */
+declare const DURATION_STEPS: [fromMs: number, largeMs: number, smallMs: number, between: string, after: string, alone: string][];
+
 /** An answer, and when it came. */
 type Timed<Answer> = Answer & { at: number };
 type LocksQuery = Api.Endpoints['v1/locks']['query'];
 type FoundLocks = Timed<{ rows: Api.Row[], next: string, skipped: string, internal: string, wasMuch: boolean }>;
-type ShownLock = Pick<Api.Lock, 'lock' | 'holders' | 'queue'> & Partial<Api.Lock>;
-type ShownJobs = Timed<{ rows: Api.Job[], next: string, count: number, lateCount: number }>;
-/** A run, or a due time without one. */
-type ShownRun = Partial<Omit<Api.Run, 'result'>> & { result: Api.Run['result'] | 'missed' };
+type ShownJobs = Timed<{ rows: Api.Job[], next: string, count: number, lateCount: number, offset: number }>;
 /** A change, or a note that some were skipped or missed. since: when its lock was granted. */
-type ShownChange = Partial<Api.Change> & { key: string, since?: number, skipped?: number, missed?: boolean };
+type ShownChange = Partial<Api.Change> & { key: string, since?: number, skipped?: number, missed?: boolean, breaker?: Api.Breaker };
 /** So many times were up to this limit, and above that of the range before it. */
 type TimeRange = { limit: number, count: number };
+
+/** The element with the focus, and the part of the page that it is in. */
+type Place = { focused: HTMLElement, card: HTMLElement | null };
 
 type Level = 'good' | 'warning' | 'bad' | 'unknown';
 type Headline = { level: Level, title: string, reason?: string, listed?: Api.ClusterProblem[] };

@@ -238,7 +238,7 @@ class Story:
             shown = headline(self.browser)
             text, tab = steady(shown["text"]), shown["tab"]
             return all(steady(each["text"]) in text and each["command"] in text for each in problems) and \
-                tab.startswith("\u2713") == (not problems) and \
+                tab.startswith("\u2713") == (not problems and not json.loads(self.a.out("dlockctl --json status"))["missing"]) and \
                 self.browser.run("document.querySelectorAll('#problems li').length") == len(problems)
 
         (problems,) = wait_until(on_command_line, f"the command line to list {kinds}")

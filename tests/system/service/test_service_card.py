@@ -1,0 +1,67 @@
+"""The dashboard on booted hosts: the card of services through a move and a drain, and a host that is cut off."""
+import sys
+
+from dlock import ROOT
+from lab import wait_until
+from services import add, service_hosts, settle, write_units
+from watcher import Service, network_of
+
+sys.path += [str(ROOT / "tests"), str(ROOT / "tests/cluster"), str(ROOT / "tests/web")]
+from browser import Browser
+from headline import headline
+
+APP = Service("app")
+UNIT = "[Service]\nExecStart=sleep infinity\n[Install]\nWantedBy=multi-user.target\n"
+
+
+def expect_row(page, host, standbys):
+    """The card has the service on this host, and these hosts as the next ones."""
+    def row():
+        cells = page.run("[...document.querySelectorAll('#services tbody td')].map((cell) => cell.textContent)")
+        return cells and (cells[0], cells[1], cells[3])
+
+    wanted = (host.name, "running", ", ".join(each.name for each in standbys))
+    wait_until(lambda: row() == wanted, f"the card to show {wanted}")
+
+
+def wait_for(page, selector, text):
+    wait_until(lambda: text in page.text(selector), f"{selector} to show {text!r}")
+
+
+def test_the_card_follows_a_move_and_a_drain_and_a_host_that_is_cut_off_says_so(labs):
+    lab, hosts = service_hosts(labs)
+    a, b, c = hosts
+    write_units(hosts, app=UNIT)
+    lab.each(lambda host: host.run("systemctl daemon-reload && systemctl -q enable --now app"))
+    add(hosts, APP)
+    with network_of(c), Browser() as page:
+        page.open("http://127.0.0.1:7480/")
+        expect_row(page, a, settle(hosts, APP)[1:])
+
+        a.run(f"dlockctl service move app {b.name}", bound=180)
+        expect_row(page, b, settle(hosts, APP)[1:])
+
+        b.run("dlockctl drain --reason 'new disk'", bound=180)
+        holder, *standbys = settle([a, c], APP)
+        expect_row(page, holder, standbys)
+        wait_for(page, "#services-notes", f"{b.name} is drained for ")
+        assert "new disk" in page.text("#services-notes")
+        b.run("dlockctl undrain", bound=180)
+        wait_until(lambda: "drained" not in page.text("#services"), "the drain to leave the card")
+        if settle(hosts, APP)[0] is not c:
+            a.run(f"dlockctl service move app {c.name}", bound=180)
+        expect_row(page, c, settle(hosts, APP)[1:])
+        wait_for(page, "h1", "The cluster is healthy")
+
+        lab.cut(c)
+        wait_for(page, "h1", "No majority")
+        wait_for(page, "#age", "may be old")
+        wait_for(page, "#services tbody", "unknown")
+        wait_until(lambda: page.run("document.querySelectorAll('#nodes .bad').length") == 2, "both other nodes to be red")
+        assert headline(page)["level"] == "bad" and "running" not in page.text("#services tbody"), page.text()
+
+        lab.heal()
+        holder, *standbys = settle(hosts, APP)
+        expect_row(page, holder, standbys)
+        wait_for(page, "h1", "The cluster is healthy")
+        assert page.text("#age") == ""
