@@ -33,6 +33,10 @@
 #define AGAIN_MS 500
 /* A node that has not heard of a leader for so long may be cut off: another one may know more. */
 #define STALE_MS 5000
+/* A watch that reports outages lets its node wait only for the first time. The second is an outage, and is longer than an election (SAFETY.md W5).
+ * It is also longer than QUIET_MS, so that a frozen node is left for another one. */
+#define BRIEF_MS 1000
+#define OUTAGE_MS 3000
 
 /* A page of the list: up to which hold it goes, and as of when. */
 struct mark {
@@ -49,6 +53,10 @@ struct dlock_watch {
         enum { LISTING, FOLLOWING } state;
         bool anew, more;                     /* to be told: that it begins anew; LISTING: there are more pages */
         bool complete;                       /* the list was, and that was told */
+        bool reports_outages;
+        bool is_in_outage;                   /* the last question got no answer, or one from a node that is cut off */
+        bool is_behind;                      /* the node has more changes than its last answer had */
+        bool has_told_unknown;               /* and no DLOCK_CHANGE_COMPLETE since */
         bool heard;                          /* a node has answered */
         struct request *request;             /* in flight */
         uint64_t next_try;
@@ -74,7 +82,10 @@ static void ask(struct dlock_watch *watch, uint64_t now)
         struct request *request = request_new(watch->dlock);
         /* Before anybody has answered the patience of the user counts, who is told why nobody did. */
         uint64_t patience = watch->heard ? ASK_MS : MIN((uint64_t)ASK_MS, (uint64_t)watch->dlock->timeout_ms);
+        const uint32_t watch_ms = watch->reports_outages ? BRIEF_MS : WATCH_MS;
 
+        if (watch->reports_outages)
+                patience = OUTAGE_MS;
         watch->next_try = now + AGAIN_MS;
         if (request) {
                 request->watch = watch;
@@ -84,7 +95,8 @@ static void ask(struct dlock_watch *watch, uint64_t now)
                 request->limit = DLOCK_PAGE_MAX;
                 request->after_index = watch->position;
                 if (watch->state == FOLLOWING)
-                        request->node_ms = watch->outcome == DLOCK_YES ? WATCH_MS : FIRST_MS;
+                        request->node_ms = watch->outcome == DLOCK_YES ? watch_ms : FIRST_MS;
+                request->is_brief = watch->reports_outages;
                 if (watch->mark_count > 0) {
                         request->after = watch->marks[watch->mark_count - 1].last;
                         request->after_token = watch->marks[watch->mark_count - 1].last_token;
@@ -205,6 +217,11 @@ static void doubt_server(struct dlock *dlock, const struct request *request)
                 link_fail(dlock, LINK_BUSY, "has not heard from a leader lately");
 }
 
+static bool is_cut_off(const struct dlock_answer *answer)
+{
+        return answer->leader_age_ms < 0 || answer->leader_age_ms > OUTAGE_MS;
+}
+
 void watch_take_answer(struct request *request)
 {
         struct dlock_watch *watch = request->watch;
@@ -213,6 +230,8 @@ void watch_take_answer(struct request *request)
         watch->request = NULL;
         forget_rows(watch);
         watch->outcome = request->answer.outcome == DLOCK_NO ? DLOCK_YES : request->answer.outcome;
+        watch->is_in_outage = watch->reports_outages && (watch->outcome != DLOCK_YES || is_cut_off(&request->answer));
+        watch->is_behind = request->answer.more;
         if (watch->outcome != DLOCK_YES) {
                 (void)memcpy(watch->reason, request->reason, sizeof(watch->reason));
                 dlock->watch_wake = MIN(dlock->watch_wake, watch->next_try);
@@ -326,6 +345,10 @@ static void go_on(struct dlock_watch *watch)
 
 static int next(struct dlock_watch *watch, struct dlock_change *ret_change)
 {
+        if (watch->is_in_outage && !watch->has_told_unknown) {
+                watch->has_told_unknown = true;
+                return tell(watch, DLOCK_CHANGE_UNKNOWN, ret_change);
+        }
         if (watch->anew) {
                 watch->anew = false;
                 return tell(watch, DLOCK_CHANGE_ANEW, ret_change);
@@ -355,6 +378,13 @@ static int next(struct dlock_watch *watch, struct dlock_change *ret_change)
                 watch->complete = true;
                 watch->told = watch->at < watch->count ? list_end(watch) : watch->position;
                 forget_marks(watch);
+                /* After an outage, the list may be old. So it is called complete only below. */
+                if (watch->has_told_unknown)
+                        return next(watch, ret_change);
+                return tell(watch, DLOCK_CHANGE_COMPLETE, ret_change);
+        }
+        if (watch->complete && watch->has_told_unknown && !watch->is_in_outage && !watch->is_behind) {
+                watch->has_told_unknown = false;
                 return tell(watch, DLOCK_CHANGE_COMPLETE, ret_change);
         }
         return 0;
@@ -420,6 +450,8 @@ const char *dlock_change_name(int kind)
                 return "complete";
         case DLOCK_CHANGE_ANEW:
                 return "anew";
+        case DLOCK_CHANGE_UNKNOWN:
+                return "unknown";
         default:
                 return "freed";
         }
@@ -461,6 +493,19 @@ int dlock_watch_new(struct dlock_watch **ret_watch, struct dlock *dlock, const c
         dlock->watch_count++;
         ask(watch, clock_boottime_ms());
         *ret_watch = watch;
+        return 0;
+}
+
+int dlock_watch_report_outages(struct dlock_watch *watch)
+{
+        if (is_alone(watch))
+                return -ECHILD;
+        watch->reports_outages = true;
+        /* The open question has too much patience. */
+        if (watch->request) {
+                request_drop(watch->dlock, TAKE_POINTER(watch->request));
+                ask(watch, clock_boottime_ms());
+        }
         return 0;
 }
 

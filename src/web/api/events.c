@@ -2,7 +2,7 @@
  *
  * Each client is a listener, for which cluster/changes.c calls on_change. The id of an event is a log index. A client
  * that reconnects sends its last id, and the stream resumes there. If it cannot, the event "anew" tells the client to
- * read the list of locks again.
+ * read the list of locks again. The event "unknown" says that the node is down or cut off, until the next "anew".
  *
  * With ?per_second=N, a client gets at most N changes a second. The event "skipped" then says how many were left
  * out. */
@@ -123,9 +123,9 @@ static void on_change(const struct dlock_change *change, void *context)
 {
         struct listener *listener = context;
 
-        /* This names no lock, and no client may miss it. */
-        if (change->kind == DLOCK_CHANGE_ANEW) {
-                send_change(listener, "anew", change);
+        /* These name no lock, and no client may miss them. */
+        if (change->kind == DLOCK_CHANGE_ANEW || change->kind == DLOCK_CHANGE_UNKNOWN) {
+                send_change(listener, dlock_change_name(change->kind), change);
                 return;
         }
 

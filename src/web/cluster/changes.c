@@ -5,6 +5,8 @@
  *     OPEN    -> CLOSED    a gap begins, or the last subscription ends
  *     OPEN    -> OPENING   the node has lost the next changes
  *
+ * In any state there may be an "outage": the node gives no answer, or is cut off from its leader.
+ *
  * The watch needs that index. Without one, it would first list all held locks, of which there may be millions. */
 #include "web/cluster/changes.h"
 
@@ -33,6 +35,8 @@ struct changes {
         enum watch_state state;
         struct dlock_watch *watch; /* exists while it is open */
         struct change_ring ring;   /* the last changes of the open watch */
+        bool is_watch_in_outage;   /* the open watch has said so, and has not caught up since */
+        bool is_in_outage;         /* this outlasts a watch */
 
         uint64_t second_ends_ms;
         uint64_t taken_in_second;
@@ -110,6 +114,8 @@ static void open_watch(struct changes *changes, uint64_t start)
         if (dlock_watch_new(&changes->watch, handle, /* lock= */ NULL, /* exact= */ 0, start) < 0)
                 return;
 
+        (void)dlock_watch_report_outages(changes->watch); /* it fails only after a fork */
+        changes->is_watch_in_outage = false;
         change_ring_begin(&changes->ring, start);
         changes->state = WATCH_OPEN;
 }
@@ -121,8 +127,12 @@ static void on_status(const struct dlock_answer *answer, void *context)
         const uint64_t present_index = answer->outcome == DLOCK_YES ? answer->status->applied : NO_INDEX;
 
         changes->state = WATCH_CLOSED;
-        if (present_index == NO_INDEX || !subscriptions_exist(&changes->subscriptions))
+        if (!subscriptions_exist(&changes->subscriptions))
                 return;
+        if (present_index == NO_INDEX) {
+                changes->is_in_outage = true;
+                return;
+        }
 
         const uint64_t start = choose_start(changes, present_index);
         if (is_in_gap(changes))
@@ -133,7 +143,7 @@ static void on_status(const struct dlock_answer *answer, void *context)
 
 static void open_watch_if_due(struct changes *changes, uint64_t now_ms)
 {
-        const struct dlock_request status = { .operation = DLOCK_OP_STATUS };
+        const struct dlock_request status = { .operation = DLOCK_OP_STATUS, .timeout_ms = WEB_SHOW_MS };
 
         if (!subscriptions_exist(&changes->subscriptions))
                 return;
@@ -202,10 +212,22 @@ static void read_watch(struct changes *changes, uint64_t now_ms)
                         return;
                 }
 
+                if (change.kind == DLOCK_CHANGE_UNKNOWN || change.kind == DLOCK_CHANGE_COMPLETE)
+                        changes->is_watch_in_outage = change.kind == DLOCK_CHANGE_UNKNOWN;
+
                 const bool is_grant_or_end = change.kind < DLOCK_CHANGE_LISTED;
                 if (is_grant_or_end)
                         keep_and_publish(changes, &change);
         }
+}
+
+/* A new watch knows nothing before its first answer, so an earlier outage lasts until then. */
+static void update_outage(struct changes *changes)
+{
+        if (changes->is_watch_in_outage)
+                changes->is_in_outage = true;
+        else if (changes->state == WATCH_OPEN && dlock_watch_get_outcome(changes->watch) == DLOCK_YES)
+                changes->is_in_outage = false;
 }
 
 void changes_take(struct changes *changes)
@@ -214,6 +236,10 @@ void changes_take(struct changes *changes)
 
         if (changes->state == WATCH_OPEN)
                 read_watch(changes, now_ms);
+
+        update_outage(changes);
+        if (changes->is_in_outage)
+                subscriptions_send_unknown(&changes->subscriptions);
 
         switch (changes->state) {
         case WATCH_CLOSED:
@@ -224,7 +250,7 @@ void changes_take(struct changes *changes)
         case WATCH_OPEN:
                 if (should_begin_gap(changes))
                         begin_gap(changes);
-                else
+                else if (!changes->is_in_outage)
                         subscriptions_begin(&changes->subscriptions, &changes->ring,
                                             dlock_watch_get_index(changes->watch));
                 break;
@@ -246,6 +272,8 @@ static void on_last_unsubscribed(void *context)
 
         close_watch(changes);
         changes->gap_after = NO_INDEX;
+        changes->is_in_outage = false;
+        changes->is_watch_in_outage = false;
 }
 
 struct changes *changes_new(struct cluster *cluster)

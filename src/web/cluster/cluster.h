@@ -29,7 +29,8 @@ int cluster_look(struct cluster *cluster, enum view_kind kind, cluster_view_hand
 void cluster_forget_look(struct cluster_look *look);
 
 /* Called for each change of a lock. DLOCK_CHANGE_ANEW names no lock: read the list of locks now, because earlier
- * changes are not reported. */
+ * changes are not reported. Neither does DLOCK_CHANGE_UNKNOWN: believe in no holder until the next
+ * DLOCK_CHANGE_ANEW. */
 typedef void (*cluster_change_handler)(const struct dlock_change *change, void *context);
 
 /* All subscriptions share one watch. after: continue after this change, by its field "after". If that is not possible,

@@ -12,6 +12,7 @@ struct cluster_subscription {
         void (*on_gap)(uint64_t changes, void *context);
         void *context;
         bool is_new;           /* it gets no changes until begin_subscription() has run */
+        bool needs_anew;       /* it has got DLOCK_CHANGE_UNKNOWN, and no DLOCK_CHANGE_ANEW since */
         uint64_t resume_after; /* the last index that its client has seen, or NO_INDEX */
 };
 
@@ -77,6 +78,22 @@ bool subscriptions_accept_gaps(const struct subscriptions *all)
 
 /* --- beginning --- */
 
+static struct dlock_change make_change_without_lock(int kind)
+{
+        return (struct dlock_change){ .kind = kind, .lock = "", .owner = "", .host = "", .unit = "", .note = "" };
+}
+
+/* "after" is the index that the client will name if it reconnects. */
+static void send_anew(struct cluster_subscription *subscription, uint64_t index, uint64_t after)
+{
+        struct dlock_change anew = make_change_without_lock(DLOCK_CHANGE_ANEW);
+
+        anew.index = index;
+        anew.after = after;
+        subscription->needs_anew = false;
+        subscription->handler(&anew, subscription->context);
+}
+
 /* Replays the changes that the client has missed. If they are not all kept, it gets DLOCK_CHANGE_ANEW first. */
 static void begin_subscription(struct cluster_subscription *subscription, const struct change_ring *ring,
                                uint64_t watch_index)
@@ -97,29 +114,36 @@ static void begin_subscription(struct cluster_subscription *subscription, const 
          * the first one does. A full ring and one more event might not fit into its stream. */
         const bool gets_ring = after != NO_INDEX && after < oldest_index && ring->added < WEB_CHANGES_KEPT;
 
-        /* The field "after" is the index that the client will name if it reconnects. */
-        const struct dlock_change anew = {
-                .kind = DLOCK_CHANGE_ANEW,
-                .lock = "",
-                .owner = "",
-                .host = "",
-                .unit = "",
-                .note = "",
-                .index = gets_ring ? oldest_index : watch_index,
-                .after = gets_ring ? oldest_index : newest_index,
-        };
-        subscription->handler(&anew, subscription->context);
-        if (gets_ring)
+        if (gets_ring) {
+                send_anew(subscription, oldest_index, oldest_index);
                 change_ring_replay(ring, oldest_index, subscription->handler, subscription->context);
+        } else {
+                send_anew(subscription, watch_index, newest_index);
+        }
 }
 
 void subscriptions_begin(struct subscriptions *all, const struct change_ring *ring, uint64_t watch_index)
 {
         struct cluster_subscription *subscription;
 
-        LIST_FOREACH(subscription, &all->list, link)
+        LIST_FOREACH(subscription, &all->list, link) {
                 if (subscription->is_new)
                         begin_subscription(subscription, ring, watch_index);
+                if (subscription->needs_anew)
+                        send_anew(subscription, watch_index, watch_index);
+        }
+}
+
+void subscriptions_send_unknown(struct subscriptions *all)
+{
+        const struct dlock_change unknown = make_change_without_lock(DLOCK_CHANGE_UNKNOWN);
+        struct cluster_subscription *subscription;
+
+        LIST_FOREACH(subscription, &all->list, link) {
+                if (!subscription->needs_anew)
+                        subscription->handler(&unknown, subscription->context);
+                subscription->needs_anew = true;
+        }
 }
 
 void subscriptions_reset(struct subscriptions *all)

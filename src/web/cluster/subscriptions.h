@@ -37,8 +37,11 @@ bool subscriptions_exist(const struct subscriptions *all);
 uint64_t subscriptions_get_newest_after(const struct subscriptions *all);
 bool subscriptions_accept_gaps(const struct subscriptions *all);
 
-/* Lets the new subscriptions begin. watch_index says how far the watch has read. */
+/* Lets the new subscriptions begin, and sends DLOCK_CHANGE_ANEW to those that were told of an outage. watch_index says
+ * how far the watch has read. */
 void subscriptions_begin(struct subscriptions *all, const struct change_ring *ring, uint64_t watch_index);
+/* Tells each subscription once that the node is down or cut off. */
+void subscriptions_send_unknown(struct subscriptions *all);
 /* Makes them all new again, as if their clients had seen nothing. */
 void subscriptions_reset(struct subscriptions *all);
 
