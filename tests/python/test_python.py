@@ -697,7 +697,8 @@ def test_watches_tell_every_change_across_a_failover():
         expected.append(f"granted w/end {take(cluster, 'w/end')}")
         *lines, last = program.finish()
         for who in ("sync", "async"):
-            assert [line.partition(" ")[2] for line in lines if line.startswith(f"{who} ")] == expected, lines
+            # A slow election also gives "unknown" and "complete", which name no lock.
+            assert [line.partition(" ")[2] for line in lines if line.startswith(f"{who} ") and " w/" in line] == expected, lines
         assert last == f"again {expected[0]}", last
 
 

@@ -20,19 +20,19 @@ call that blocks the whole process also stops the renewals: choose a `ttl` well 
 If the program closes all descriptors, as daemons do, its locks are lost, and it can acquire new ones.
 """
 from ._engine import Hold, use
-from ._errors import Cancelled, Error, Held, Lost, Refused, Unknown, Unreachable
+from ._errors import Cancelled, Error, Held, Lost, Refused, Skipped, Unknown, Unreachable
 from ._locks import Lock, fence
 from ._reports import Change, Holder, Status, Watch, check, locks, status
 
 __all__ = [
-    "Cancelled", "Change", "Error", "Held", "Hold", "Holder", "Lock", "Lost", "Refused", "Status", "Unknown",
-    "Unreachable", "Watch", "check", "fence", "lock", "locks", "status", "use", "watch",
+    "Cancelled", "Change", "Error", "Held", "Hold", "Holder", "Lock", "Lost", "Refused", "Skipped", "Status",
+    "Unknown", "Unreachable", "Watch", "check", "fence", "lock", "locks", "status", "use", "watch",
 ]
 
 lock = Lock
 watch = Watch
 
 # As users name them, in tracebacks and help().
-for _each in (Cancelled, Change, Error, Held, Hold, Holder, Lock, Lost, Refused, Status, Unknown, Unreachable, Watch,
+for _each in (Cancelled, Change, Error, Held, Hold, Holder, Lock, Lost, Refused, Skipped, Status, Unknown, Unreachable, Watch,
               check, fence, locks, status, use):
     _each.__module__ = __name__

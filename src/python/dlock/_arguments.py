@@ -48,13 +48,13 @@ def milliseconds(value: float | timedelta, name: str = "timeout") -> int:
     return max(1, round(time * 1000)) if 0 <= time < UINT32_MAX / 1000 else UINT32_MAX
 
 
-def period_ms(once_per: float | timedelta | None) -> int:
+def period_ms(value: float | timedelta | None, name: str) -> int:
     """None is 0, which stands for no period."""
-    if once_per is None:
+    if value is None:
         return 0
-    time_ms = seconds(once_per, "once_per") * 1000
-    if isinstance(once_per, bool) or not PERIOD_MIN <= time_ms <= PERIOD_MAX:
-        raise invalid("once_per", once_per, "a time from 1 second to 366 days")
+    time_ms = seconds(value, name) * 1000
+    if isinstance(value, bool) or not PERIOD_MIN <= time_ms <= PERIOD_MAX:
+        raise invalid(name, value, "a time from 1 second to 366 days")
     return round(time_ms)
 
 

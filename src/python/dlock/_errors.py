@@ -23,7 +23,8 @@ class Held(Error):
     `user`, `host` and `note` describe the holder, also after a wait. `user` is a name, or a text such as "uid:1000" if its host tells none.
     All three are empty if the holder was gone before it was looked up.
 
-    With `once_per`, `period_left` is the number of seconds until the period of the last grant ends. Otherwise it is None, and also if no node told of it.
+    With `once_per` or `every`, `period_left` is the number of seconds until the period of the last grant ends. Otherwise it is None, and also if no node
+    told of it.
     A new holder begins its period just after its grant, so the refusal waits up to half a second for that.
     """
 
@@ -34,6 +35,13 @@ class Held(Error):
         super().__init__(message)
         self.owner, self.token = owner, token
         self.user = self.host = self.note = ""
+
+
+class Skipped(Held):
+    """A task with `every` need not run here: it has had its run in this period, or another replica runs it now. The cause is "too-soon"."""
+
+    cause: str | None = "too-soon"
+    temporary: bool = True
 
 
 class Cancelled(Error):
