@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "dlockctl/host/job_units.h"
 #include "dlockctl/jobs/env_file.h"
+#include "dlockctl/jobs/units.h"
 #include "dlockctl/jobs/variables.h"
 #include "dlockctl/title.h"
 #include "dlockctl/unit_status.h"
@@ -23,13 +24,15 @@ static uint32_t hash_file(uint32_t hash, const char *path)
 uint32_t again_hash_files(const struct run_plan *plan)
 {
         PHRASE_SCOPE;
+        struct job_setup setup;
 
         if (!unit_status_is_job() || !job_has_units(plan->lock))
                 return 0;
 
-        const uint32_t of_unit = hash_file(0, job_unit_path(plan->lock, "service"));
+        const char *unit = job_unit_path(plan->lock, "service");
+        const uint32_t hash = hash_file(hash_file(0, unit), variables_admin_path(plan->lock));
 
-        return hash_file(hash_file(of_unit, env_file_path(plan->lock)), variables_admin_path(plan->lock));
+        return units_try_read(unit, &setup) == UNITS_READ ? hash_file(hash, env_file_path_of(&setup)) : hash;
 }
 
 static bool makes_own_tries(const struct run_plan *plan)

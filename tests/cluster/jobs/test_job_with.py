@@ -210,6 +210,18 @@ def test_a_unit_starts_again_when_the_service_arrives_but_not_for_the_status_of_
 
 
 @needs_root
+def test_a_unit_that_waits_starts_again_when_its_job_is_changed() -> None:
+    with ServiceSite(1) as site:
+        (host,) = site.hosts
+        host.add(*WITH)
+        site.go_to("01-02 02:30")
+        with host.start(*WITH, as_unit=True) as start:
+            # The start may not have looked at the unit yet, so that changes again and again.
+            wait_until(lambda: host.path("dlock-job-backup.service").touch() or start.process.poll() is not None, "its end")
+            assert start.finish()[:2] == (AGAIN, "")
+
+
+@needs_root
 def test_the_command_sees_a_directory_that_has_come_with_the_service() -> None:
     with ServiceSite(1) as site:
         (host,) = site.hosts

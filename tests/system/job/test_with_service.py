@@ -3,11 +3,11 @@ import json
 import time
 
 import layer
-from dlock import wait_for_voters
+from dlock import BUILD, debs, wait_for_voters
 from lab import wait_until
 from layer import POSTGRESQL
-from services import CLUSTER, POSTGRES, listed, problems, service_hosts, wait_for_problem, wait_for_state
-from shared_disk import cut_power, shared_disk
+from services import CLUSTER, POSTGRES, WITH_WEB, listed, problems, service_hosts, wait_for_problem, wait_for_state
+from shared_disk import DISK, cut_power, shared_disk
 from test_guides import here, section, type_in
 
 MOUNT = "/var/lib/postgresql"
@@ -251,3 +251,40 @@ def test_dumps_follow_the_primary_of_a_replicated_postgresql(labs) -> None:
 
 
 test_dumps_follow_the_primary_of_a_replicated_postgresql.takes_long = True
+
+
+@layer.needs("servers")
+def test_a_job_follows_a_service_that_1_10_has_set_up(labs) -> None:
+    """The upgrade restarts nothing, so the running service must get all that the job needs."""
+    lab, hosts = service_hosts(labs, packages=debs(BUILD / "released-1.10.0/build", WITH_WEB))
+    app = POSTGRES._replace(name="app")
+    with shared_disk(lab):
+        hosts[0].run(f"mkfs.ext4 -q {DISK}")
+        for host in hosts:
+            host.write("/etc/fstab", f"{DISK} {MOUNT} ext4 noauto,nofail 0 0\n")
+            host.write("/etc/systemd/system/app.service",
+                       f"[Unit]\nRequiresMountsFor={MOUNT}\n[Service]\nExecStart=sleep infinity\n")
+            host.write("/usr/local/sbin/witness", WITNESS, 0o755)
+            host.run("systemctl daemon-reload && dlockctl service add app", bound=240)
+        holder = find_holder(hosts, app)
+        for host in hosts:
+            host.install_debs(debs(names=WITH_WEB), "--reinstall --allow-downgrades")
+            host.run("dlockctl job add witness @yearly --with app -- witness")
+            host.run("dlockctl job add plain @yearly --with app --user www-data -- true")
+        assert find_holder(hosts, app) is holder and "plain: ok" in holder.out("dlockctl job run plain")
+
+        waiting = begin_witness(holder)
+        holder.run("dlockctl service move app", bound=240)
+        check_witness(holder, waiting)
+
+        # Without --with, the hosts take turns. The target is down for 25 s.
+        for host in hosts:
+            host.run("dlockctl job add flaky '* * * * *' --until-success -- 'test $(date +%S) -ge 25'")
+        due_ms = wait_for_second(59)
+        tries = wait_until(lambda: time.sleep(1) or [run for run in runs(holder, "flaky")
+                                                     if run["due_wall_ms"] == due_ms and run["result"] == "ok"], "a success")
+        assert tries[0]["since_wall_ms"] < due_ms + 60_000
+        holder.run("dlockctl service stop app")
+
+
+test_a_job_follows_a_service_that_1_10_has_set_up.takes_long = True
