@@ -5,6 +5,7 @@ import signal
 
 from alarm_hosts import SEND, Alarms
 from commands import tool
+from guides import BACKGROUND, examples
 from job_runs import jobs
 from kinds import needs_root
 from nodes import STEADY, Cluster, wait_until
@@ -42,6 +43,17 @@ def test_one_replica_runs_the_task_whichever_client_the_others_use():
 
         web.take("of-http", every_ms=3600000, ttl_ms=600000)
         assert run(cluster, WAITS.format("of-http")) == ["skipped too-soon True"]
+
+
+def test_a_second_copy_of_the_example_of_the_manual_skips_in_silence():
+    (loop,) = (each.text for each in examples("dlock-python", BACKGROUND) if each.heading == "A TASK IN EACH PERIOD")
+    # The period must outlast the test, and the program ends where it would sleep.
+    once = loop.replace("every=60", "every=3600").replace("time.sleep(", "break; (")
+    with Cluster(followers=0, settings=STEADY) as cluster:
+        assert run(cluster, once) == ["sending the report"]
+        with Program(cluster, once) as second:
+            assert second.finish() == second.errors == []
+        assert results(cluster) == {"shop/report": ["ok"]}
 
 
 def test_an_ordinary_holder_and_wrong_arguments_are_no_skip():

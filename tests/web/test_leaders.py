@@ -2,8 +2,10 @@
 import contextlib
 
 from asking import give_back, take
+from guides import BACKGROUND, examples
 from nodes import STEADY, Cluster, go_on, pause, wait_until
 from programs import Program
+from runs import waiters
 from serving import Events, Web
 
 # The loop of dlock-python(7), with the token in the place of the note.
@@ -57,6 +59,19 @@ def skip_to_unknown(program):
     assert "unknown" in iter(program.line, None), program.errors
 
 
+def says_only_unknown(web):
+    """Of a new stream. dlock-web has one thread, so it has sent all that follows at once when it answers a later request."""
+    with Events(web) as stream:
+        first = stream.next()[0]
+        shown_leader(web)
+        stream.connection.sock.settimeout(0.01)
+        try:
+            stream.next()
+        except TimeoutError:
+            return first == "unknown"
+        return False
+
+
 def shown_leader(web):
     """As the clients read it. None: unknown."""
     answer = web.ask("GET", "/v1/locks/leader?queue=0")
@@ -101,6 +116,7 @@ def test_a_node_that_is_cut_off_names_no_leader_even_to_a_new_follower():
                 late_stream, late_program = exits.enter_context(Events(web)), exits.enter_context(Program(cluster, FOLLOWER, nodes=[node]))
                 assert late_stream.next()[0] == "unknown"
                 assert [late_program.line(), late_program.line()] == ["unknown", "unknown"], "the outage, and the held lock"
+                assert says_only_unknown(web)
             for each in stream, late_stream:
                 skip_to(each, "anew")
             assert next_known(program) == next_known(late_program) == str(token)
@@ -126,3 +142,15 @@ def test_followers_leave_a_frozen_node_for_another_one():
                 token = take(cluster, "leader")
                 assert str(token) in iter(program.line, None)
                 wait_until(lambda: shown_leader(web) == token, "dlock-web names the new leader")
+
+
+def test_the_loops_of_the_python_manual_elect_one_leader_and_follow_it():
+    candidate, follower = (each.text for each in examples("dlock-python", BACKGROUND) if each.heading == "ELECT A LEADER")
+    candidate = candidate.replace("ttl=10", "ttl=600")
+    with Cluster(followers=0, settings=STEADY) as cluster, Program(cluster, follower) as following, Program(cluster, candidate) as first:
+        assert first.line() == "leading" and "10.0.0.5:8080" in iter(following.line, None)
+        with Program(cluster, candidate.replace("10.0.0.5", "10.0.0.6")) as second:
+            wait_until(lambda: waiters(cluster, "shop/leader"), "the second candidate waits")
+            assert second.lines.empty()
+            first.process.kill()
+            assert second.line() == "leading" and "10.0.0.6:8080" in iter(following.line, None)

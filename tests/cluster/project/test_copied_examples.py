@@ -18,6 +18,9 @@ NOT_HERE = {
     "dlock-clients.7.md: A TASK IN EACH PERIOD": "test_languages.py runs it on two hosts",
     "dlock-clients.7.md: ELECT A LEADER": "test_new_projects.py runs it twice at once",
     "dlock-clients.7.md: KNOW WHO LEADS": "it takes no lock",
+    "dlock-python.7.md: A TASK IN EACH PERIOD": "test_python_tasks.py runs it twice",
+    "dlock-python.7.md: ELECT A LEADER": "test_leaders.py runs two candidates and a follower",
+    "dlock-web.8.md: TASKS": "test_manual.py runs it twice",
     "DlockStore.php": "it is no program, and test_redis_clients.py uses it twice",
     "dlock-web.8.md: TERRAFORM": "test_terraform_itself.py runs it twice at once",
 }
@@ -120,10 +123,11 @@ class Unsteady(http.server.BaseHTTPRequestHandler):
 @takes_long
 def test_each_example_of_http_repeats_its_requests_until_it_has_an_answer() -> None:
     for example in all_blocks():
-        if "/v1/locks/" not in example.text:
+        if "/v1/locks/" not in example.text or example.place == "dlock-web.8.md: WHO LEADS":     # that one only reads
             continue
         with Laptop() as laptop, http.server.HTTPServer(("127.0.0.1", 0), Unsteady) as server:
             laptop.start_dlock()
+            (laptop.home / "report").symlink_to("/bin/true")                # the work of the task
             server.methods = []
             threading.Thread(target=server.serve_forever, daemon=True).start()
             laptop.callback(server.shutdown)
