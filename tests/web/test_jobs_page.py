@@ -66,7 +66,8 @@ def test_the_page_and_dlockctl_list_the_same_missed_due_times():
             page.open(f"http://127.0.0.1:{web.port}/#backup")
             page.wait_for("#lock", f"backup is late: no run for {YEAR}-03-06 02:30 and 2 more")
             page.wait_for("#jobs .result.warning", "missed")
-            assert page.run("document.querySelectorAll('#jobs svg .missed').length") == 5
+            newest = printed.splitlines()[1:31]
+            assert page.run("document.querySelectorAll('#jobs svg .missed').length") == sum("missed" in line for line in newest)
             for text in printed, page.text("#lock"):
                 missed = "".join(line for line in text.splitlines() if line.endswith("missed"))
                 assert [day for day in range(2, 10) if f"{YEAR}-03-0{day} 02:30" in missed] == [3, 4, 6, 7, 8], text

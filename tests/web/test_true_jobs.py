@@ -57,9 +57,12 @@ def test_the_page_and_dlockctl_agree_on_each_state_of_a_job():
         page.ctl("run", "--every=6h", "good", "--", "true")
         page.ctl("run", "--every=1d", "failed", "--", "sh", "-c", "exit 3", status=3)
         page.ctl("run", "--once-per=1h", "period", "--", "true")
+        token = page.web.take("task", every_ms=3_600_000)
+        assert page.web.ask("POST", "/v1/locks/task", {"token": token, "every_ms": 3_600_000}).status == 204
+        assert page.web.ask("DELETE", f"/v1/locks/task?token={token}&result=failed").status == 204
         page.ctl("run", "--once-for=v2", "word", "--", "true")
         page.ctl(*EACH_MINUTE, "minute", "--", "true")
-        for name in "new", "paused":
+        for name in "rare", "paused":
             page.ctl("run", "--at", "30 2 29 2 *", name, "--", "true")
         page.ctl("job", "pause", "paused")
         with Run(page.cluster, "--every=1d", "running", "--", "sleep", "600"):
@@ -70,7 +73,7 @@ def test_the_page_and_dlockctl_agree_on_each_state_of_a_job():
             assert shown_rows(page)["good"][0] == "every 6 hours"
             signs, colours = zip(*(look_of(page, name) for name in ("good", "late", "failed")))
             assert len(set(signs)) == len(set(colours)) == 3, (signs, colours)
-            for name in "late", "good", "failed", "period", "word", "minute", "new", "paused":
+            for name in "late", "good", "failed", "period", "task", "word", "minute", "rare", "paused":
                 expect_equal_details(page, name)
         assert page.failed_requests == []
 

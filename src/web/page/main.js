@@ -43,6 +43,7 @@ function wake() {
 }
 
 document.addEventListener('visibilitychange', wake);
+window.addEventListener('resize', render);
 for (const input of ['pointerdown', 'keydown'])
     document.addEventListener(input, stir);
 // The times of an open lock run on, also on a quiet page.

@@ -23,8 +23,14 @@ function ruleRow({ locks, who, set_by: setBy, set_wall_ms: since }) {
     return keyed(locks, element('tr', rowTitle(inWholeWords(locks)), element('td', inWholeWords(who.join(', '))), author));
 }
 
+/** If three columns of whole words do not fit, each rule takes a few lines. */
 function showRules() {
     by('rules').hidden = !rules.length;
     by('rules').querySelector('p').hidden = rules.some(({ locks }) => locks === '*');
     show(by('rules').querySelector('tbody'), ...rules.map(ruleRow));
+    if (!rules.length)
+        return;
+    const frame = by('rules').querySelector('div');
+    frame.className = '';
+    frame.className = frame.scrollWidth > frame.clientWidth ? 'stacked' : '';
 }
