@@ -4,7 +4,8 @@ import sys
 from dlock import ROOT
 from lab import wait_until
 from services import add, service_hosts, settle, write_units
-from watcher import Service, network_of
+from test_alarms import tunnel
+from watcher import Service
 
 sys.path += [str(ROOT / "tests"), str(ROOT / "tests/cluster"), str(ROOT / "tests/web")]
 from browser import Browser
@@ -28,15 +29,32 @@ def wait_for(page, selector, text):
     wait_until(lambda: text in page.text(selector), f"{selector} to show {text!r}")
 
 
+def expect_job_as_printed(page, hosts):
+    """A job with timers, which follows the service. The first host has that, and types what the page advises."""
+    for host in hosts:
+        host.run("dlockctl job add tidy @yearly --with app -- true")
+    page.run("location.hash = 'tidy'")
+    wait_for(page, "dialog", "dlockctl job run works only there")
+    hosts[0].run(page.text("dialog dd code").splitlines()[-1], bound=180)
+    wait_for(page, "dialog li", ": ok")
+    shown = " ".join(page.text("dialog dl").replace("Copy", "").split())
+    for line in hosts[-1].out("dlockctl jobs tidy").splitlines()[2:]:
+        assert line.startswith("Command: ") or line.replace(": ", " ", 1) in shown, (line, shown)
+    assert "--with app" in shown
+    page.press("Escape")
+
+
 def test_the_card_follows_a_move_and_a_drain_and_a_host_that_is_cut_off_says_so(labs):
     lab, hosts = service_hosts(labs)
     a, b, c = hosts
     write_units(hosts, app=UNIT)
     lab.each(lambda host: host.run("systemctl daemon-reload && systemctl -q enable --now app"))
     add(hosts, APP)
-    with network_of(c), Browser() as page:
-        page.open("http://127.0.0.1:7480/")
+    with tunnel(c) as web, Browser() as page:
+        page.open(web.url)
         expect_row(page, a, settle(hosts, APP)[1:])
+
+        expect_job_as_printed(page, hosts)
 
         a.run(f"dlockctl service move app {b.name}", bound=180)
         expect_row(page, b, settle(hosts, APP)[1:])
