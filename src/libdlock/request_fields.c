@@ -206,6 +206,9 @@ static int set_list_selection(struct dlock *dlock, const struct dlock_request *a
 {
         /* A list can ask for only the locks that have waiters. That flag is a bit in the caller's limit. */
         request->exact = (asked->limit & DLOCK_LIST_WAITED) != 0;
+        request->only_notable = asked->only_notable != 0;
+        if (request->exact && request->only_notable)
+                return set_error(dlock, -EINVAL, "invalid list: expected either DLOCK_LIST_WAITED or only_notable");
 
         /* A page of a list can end among the holders of one lock. So the next page begins in the lock asked->after,
          * with the first holder whose token is above after_token. If the caller gives no token, the page must begin
@@ -222,6 +225,9 @@ static int set_row_selection(struct dlock *dlock, const struct dlock_request *as
                 return set_list_selection(dlock, asked, request);
 
         request->exact = asked->operation == DLOCK_OP_JOBS ? asked->with_schedules : asked->exact;
+        request->since_wall_ms = asked->since_wall_ms;
+        if (asked->since_wall_ms != 0 && (asked->operation != DLOCK_OP_HISTORY || !asked->exact))
+                return set_error(dlock, -EINVAL, "invalid since_wall_ms: expected a history with exact");
         /* DLOCK_OP_LAST_GRANT is sent as a show with a special value in after_token. */
         request->after_token = asked->operation == DLOCK_OP_LAST_GRANT ? WIRE_LAST_GRANT : asked->after_token;
 

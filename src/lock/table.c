@@ -290,6 +290,11 @@ struct lock_record *lock_table_first_waited(const struct lock_table *table, uint
         return seek_waited(table, waiter, "", 0);
 }
 
+struct lock_record *lock_table_next_lock(struct lock_record *lock)
+{
+        return RB_NEXT(lock_tree, unused, lock);
+}
+
 struct lock_record *lock_table_next_holder(struct lock_record *lock)
 {
         struct lock_record *next = lock->crowd ? RB_NEXT(lock_tree, unused, lock) : NULL;

@@ -17,7 +17,11 @@ struct dlock_request service_search_request(const struct service_search *search)
 {
         switch (search->step) {
         case SEARCH_HELD:
-                return continue_list(search, (struct dlock_request){ .operation = DLOCK_OP_LIST });
+                return continue_list(search,
+                                     (struct dlock_request){ .operation = DLOCK_OP_LIST,
+                                                             .only_notable = search->selection == SELECTION_NOTABLE });
+        case SEARCH_LEVELS:
+                return (struct dlock_request){ .operation = DLOCK_OP_MEMBERS };
         case SEARCH_WAITED:
                 return continue_list(search, request_list_waited());
         case SEARCH_STOPS:
@@ -60,8 +64,10 @@ static void set_position(struct service_search *search, const char *lock, uint64
 }
 
 /* Lets the next request continue after the last row of a page, and returns the next step. */
-static enum search_step turn_page(struct service_search *search, const struct dlock_row *last)
+static enum search_step turn_page(struct service_search *search, const struct dlock_answer *page)
 {
+        const struct dlock_row *last = &page->rows[page->count - 1];
+
         /* Each key of dlock-redis is a lock, but none is a service. So skip them all. */
         if (rule_is_redis_key(last->lock)) {
                 set_position(search, RULE_REDIS_END, RULE_REDIS_END_TOKEN);
@@ -70,6 +76,8 @@ static enum search_step turn_page(struct service_search *search, const struct dl
         if (search->pages_left > 1) {
                 search->pages_left--;
                 set_position(search, last->lock, last->token);
+                if (search->selection == SELECTION_UNDECIDED && page->count == DLOCK_PAGE_MAX)
+                        return SEARCH_LEVELS;
                 return SEARCH_HELD;
         }
         /* The token 0 skips the other holders of that lock. */
@@ -89,9 +97,13 @@ void service_search_advance(struct service_search *search, const struct dlock_an
         case SEARCH_HELD:
                 note_contended_locks(search, answer);
                 if (answer->more && answer->count > 0)
-                        search->step = turn_page(search, &answer->rows[answer->count - 1]);
+                        search->step = turn_page(search, answer);
                 else
                         search->step = step_after_lists(search);
+                break;
+        case SEARCH_LEVELS:
+                search->selection = answer_allows_selections(answer) ? SELECTION_NOTABLE : SELECTION_ALL;
+                search->step = SEARCH_HELD;
                 break;
         case SEARCH_WAITED:
                 note_contended_locks(search, answer);

@@ -3,6 +3,9 @@
  * The cluster has no list of services. A service shows only in that its "hold unit", dlock-hold@NAME.service, holds a
  * lock or waits for one, or in that "dlockctl service stop" holds a lock for it.
  *
+ * So a search lists the locks. If there is more than a page of them, it asks the node to leave out the ordinary ones
+ * (lock/notable.h).
+ *
  * Until the step is SEARCH_DONE, the caller sends service_search_request, picks the services from the rows of the
  * answer, and passes that answer to service_search_advance. */
 #pragma once
@@ -16,18 +19,27 @@
 
 enum search_step {
         SEARCH_HELD,      /* pages through all held locks */
+        SEARCH_LEVELS,    /* only after a full first page: asks whether the nodes can leave out ordinary locks */
         SEARCH_WAITED,    /* only after too many pages: lists the remaining locks that have waiters */
         SEARCH_STOPS,     /* follows SEARCH_WAITED: lists the locks that keep services stopped */
         SEARCH_CONTENDED, /* reads the queue of each contended lock, because a hold unit may wait there */
         SEARCH_DONE,
 };
 
-/* It begins as all zero, except for pages_left. After that, only service_search.c changes it. */
+enum search_selection {
+        SELECTION_UNDECIDED, /* SEARCH_LEVELS will decide */
+        SELECTION_ALL,
+        SELECTION_NOTABLE,
+};
+
+/* It begins as all zero, except for pages_left, and perhaps SELECTION_ALL. After that, only service_search.c changes
+ * it. */
 struct service_search {
         enum search_step step;
-        unsigned pages_left;            /* for SEARCH_HELD */
-        bool has_skipped_locks;         /* there were too many pages */
-        char after[DLOCK_NAME_MAX + 1]; /* the next page begins after this lock and token */
+        enum search_selection selection; /* for SEARCH_HELD */
+        unsigned pages_left;             /* for SEARCH_HELD */
+        bool has_skipped_locks;          /* there were too many pages */
+        char after[DLOCK_NAME_MAX + 1];  /* the next page begins after this lock and token */
         uint64_t after_token;
         char contended[SEARCH_CONTENDED_MAX]
                       [DLOCK_NAME_MAX + 1]; /* a stack of the locks whose queues are still unread */

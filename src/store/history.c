@@ -88,7 +88,7 @@ static int collect(const struct page *page, enum statement which, uint64_t until
         struct database *database = &page->store->history_database;
         uint64_t *looked_until = &page->event->event.looked_until;
         _cleanup_reset_ sqlite3_stmt *statement = database_statement(database, which,
-                SQL_WITH(SQL_NUMBER(*looked_until), SQL_NUMBER(until), SQL_TEXT(page->job->lock)));
+                SQL_WITH(SQL_NUMBER(*looked_until), SQL_NUMBER(until), SQL_TEXT(page->job->lock), SQL_NUMBER(page->job->since_wall_ms)));
         struct raft_entry *entry;
         int rc = SQLITE_OK;
 

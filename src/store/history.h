@@ -34,9 +34,11 @@ void store_add_grant(struct store *store, const struct store_grant *grant);
  *   history.
  * - The grants to waiters that each entry caused.
  * - If the parameter "lock" is set: entries that gave this lock to a waiter without naming it, such as the expiry of a
- *   session. */
+ *   session.
+ *
+ * It leaves out each entry whose wall time is below since_wall_ms. */
 void store_read_exact_history(struct store *store, uint64_t cookie, const char *lock, uint64_t after, uint64_t applied,
-                              size_t limit);
+                              uint64_t since_wall_ms, size_t limit);
 
 /* Reads the next grant from the data of a STORE_HISTORY event. ret_grant->holder points into that data. Returns false
  * if no grant is left, or if the data is malformed. */

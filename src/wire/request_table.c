@@ -191,19 +191,29 @@ static void code_limit(struct codec codec, struct wire_request *request)
         codec_check(codec, request->limit > 0 && request->limit <= LIMIT_PAGE_ROWS);
 }
 
-/* The flag "exact" limits a LIST to locks with waiters, and adds entries to a HISTORY (struct wire_page). If it is set,
- * the body ends with the number 2 in two more bytes. */
+/* A LIST or a HISTORY may have an option, in two more bytes. */
+enum page_option {
+        PAGE_PLAIN = 0,   /* is never written */
+        PAGE_EXACT = 2,   /* limits a LIST to locks with waiters, and adds entries to a HISTORY (struct wire_page) */
+        PAGE_NOTABLE = 3, /* only of a LIST */
+};
+
 static void code_page_option(struct codec codec, struct wire_request *request)
 {
-        const uint16_t exact_mark = 2;
-        uint16_t mark = exact_mark;
+        uint16_t option = PAGE_PLAIN;
 
-        if (!has_optional_field(codec, request->exact))
+        if (request->exact)
+                option = PAGE_EXACT;
+        else if (request->only_notable)
+                option = PAGE_NOTABLE;
+        if (!has_optional_field(codec, option != PAGE_PLAIN))
                 return;
-        codec_u16(codec, &mark);
-        codec_check(codec, mark == exact_mark);
-        if (codec.in)
-                request->exact = true;
+        codec_u16(codec, &option);
+        codec_check(codec, option == PAGE_EXACT || (option == PAGE_NOTABLE && request->type == WIRE_LIST));
+        if (codec.in) {
+                request->exact = option == PAGE_EXACT;
+                request->only_notable = option == PAGE_NOTABLE;
+        }
 }
 
 static void code_list(struct codec codec, struct wire_request *request)
@@ -222,6 +232,10 @@ static void code_history(struct codec codec, struct wire_request *request)
         codec_u64(codec, &request->after_index);
         code_limit(codec, request);
         code_page_option(codec, request);
+        if (!request->exact || !has_optional_field(codec, request->since_wall_ms != 0))
+                return;
+        codec_u64(codec, &request->since_wall_ms);
+        codec_check(codec, request->since_wall_ms != 0);
 }
 
 static void code_watch(struct codec codec, struct wire_request *request)

@@ -1,6 +1,6 @@
 /* history_window.h - keeps the newest entries of the cluster's log, as tail(1) keeps the last lines of a file.
  *
- * The log can be read only forwards, in pages of many entries. So the caller adds all pages, oldest first, and the
+ * The log can be read only forwards, in pages of many entries. So the caller adds the pages, oldest first, and the
  * window frees each page that has become too old. The caller's function says how much of the limit an entry takes.
  *
  * Say that the limit is 4, and three pages have entries of the sizes [1 1] [1 2] [0 1 1]. The first page is freed,

@@ -171,7 +171,7 @@ static int command_top(struct tool *tool, _unused_ char **operands)
 static const struct command_option option_table[] = {
         {
                 .value = { .name = "once", .kind = VALUE_FLAG, VALUE_IN(struct options, once) },
-                .help = "read all locks, print the result once, and exit",
+                .help = "rank all locks, print the result once, and exit",
         },
 };
 

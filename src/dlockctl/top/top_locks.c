@@ -36,6 +36,7 @@ static void ask_page(struct top_locks *locks)
                 .operation = DLOCK_OP_LIST,
                 .after = locks->after,
                 .after_token = locks->after_token,
+                .only_notable = locks->skips_ordinary && is_within_pass(locks),
         };
 
         locks->pages_left--;

@@ -10,9 +10,10 @@
 
 #include "top_server.h"
 
-/* Only top_locks.c changes these fields. */
+/* Only top_locks.c changes these fields, except the first. */
 struct top_locks {
-        struct top_server *server;         /* gets all requests */
+        bool skips_ordinary;       /* after the first page, the node leaves out what cannot be shown (lock/notable.h) */
+        struct top_server *server; /* gets all requests */
         struct top_ranking waited, oldest; /* the result; each hold remembers the round in which it was last seen */
         bool has_read_all;                 /* at least one pass is complete */
 

@@ -3,7 +3,7 @@
 
 #include "dlockctl/tool.h"
 
-#define TOP_HOLDS_MAX 20
+#define TOP_HOLDS_MAX LIMIT_NOTABLE_OLDEST
 #define TOP_TEXT_BYTES 256
 
 /* A copy of a row and its texts. */

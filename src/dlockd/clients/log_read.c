@@ -30,7 +30,8 @@ void log_read_for_history(const struct waiting *waiting)
         /* An exact history also has records that are not in the log (store/history.h). They say which waiter got a
          * lock, and what operators did in entries that have since been trimmed. */
         if (request->exact)
-                store_read_exact_history(store, cookie, lock, request->after_index, applied, request->limit);
+                store_read_exact_history(store, cookie, lock, request->after_index, applied, request->since_wall_ms,
+                                         request->limit);
         else
                 store_read_history(store, cookie, lock, request->after_index, request->limit);
 }

@@ -104,7 +104,11 @@ static void expect_reads(void)
         REQUEST(WIRE_SHOW, READ, .after_token = 15);
         REQUEST(WIRE_QUEUE, READ, .after_token = 15);
         REQUEST(WIRE_LIST, READ, .after = TEXT("after"), .after_token = 15, .limit = 16, .exact = true);
+        REQUEST_WITH(WIRE_LIST, "notable", READ, .after = TEXT("after"), .after_token = 15, .limit = 16,
+                     .only_notable = true);
         REQUEST(WIRE_HISTORY, .name = TEXT("lock"), .after_index = 15, .limit = 16, .exact = true);
+        REQUEST_WITH(WIRE_HISTORY, "since", .name = TEXT("lock"), .after_index = 15, .limit = 16, .exact = true,
+                     .since_wall_ms = 17);
         REQUEST(WIRE_WATCH, .name = TEXT("lock"), .after_index = 15, .limit = 16, .exact = true);
         REQUEST(WIRE_STATUS, );
         REQUEST(WIRE_MEMBERS, );

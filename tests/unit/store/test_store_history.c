@@ -83,7 +83,7 @@ static struct page read_page(struct store *store, const char *lock, uint64_t aft
 {
         struct page page = { .done = false };
 
-        store_read_exact_history(store, 1, lock, after, applied, LIMIT_PAGE_ROWS);
+        store_read_exact_history(store, 1, lock, after, applied, /* since_wall_ms= */ 0, LIMIT_PAGE_ROWS);
         while (!page.done) {
                 ck_assert_int_eq(poll(&(struct pollfd){ .fd = store_fd(store), .events = POLLIN }, 1, -1), 1);
                 store_process(store, keep_page, &page);

@@ -1,0 +1,137 @@
+#include "lock/notable.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/alloc.h"
+#include "base/text.h"
+#include "format/hold_unit.h"
+#include "format/rule.h"
+#include "lock/record.h"
+
+/* "certain" has room for a whole page, so the oldest holds can join it in the end. */
+struct picks {
+        const struct lock_record **certain;
+        size_t certain_count;
+        const struct lock_record *oldest[LIMIT_NOTABLE_OLDEST]; /* of the other holds, by token */
+        size_t oldest_count;
+};
+
+/* A note or a state can have the same text. That only adds a row, and saves the time to parse each holder. */
+static bool mentions(struct holder_view holder, const char *unit)
+{
+        return holder.size > 0 && memmem(holder.data, holder.size, unit, strlen(unit));
+}
+
+static struct lock_name copy_name(const struct lock_record *hold)
+{
+        struct lock_name name;
+
+        (void)lock_name_set(&name, hold->name, hold->name_size);
+        return name;
+}
+
+static bool has_waiters(const struct lock_table *table, const struct lock_record *hold)
+{
+        if (table->waiter_count == 0)
+                return false;
+
+        const struct lock_name name = copy_name(hold);
+        return lock_table_queue_length(table, &name) > 0;
+}
+
+static bool is_certain(const struct lock_table *table, const struct lock_record *hold)
+{
+        const struct holder_view holder = lock_record_holder(hold);
+
+        if (mentions(holder, HOLD_UNIT_PREFIX) || mentions(holder, "dlock-reboot."))
+                return true;
+        return text_after(hold->name, RULE_STOPPED) || has_waiters(table, hold);
+}
+
+/* Tokens rise with each grant. Of two holds with one token, the earlier name stays ahead. */
+static void rank_by_age(struct picks *picks, const struct lock_record *hold)
+{
+        size_t at = picks->oldest_count;
+
+        while (at > 0 && hold->token < picks->oldest[at - 1]->token)
+                at--;
+        if (at == LIMIT_NOTABLE_OLDEST || rule_is_reserved(hold->name))
+                return;
+        if (picks->oldest_count < LIMIT_NOTABLE_OLDEST)
+                picks->oldest_count++;
+        for (size_t i = picks->oldest_count - 1; i > at; i--)
+                picks->oldest[i] = picks->oldest[i - 1];
+        picks->oldest[at] = hold;
+}
+
+static int compare_holds(const void *one, const void *other)
+{
+        const struct lock_record *a = *(const struct lock_record *const *)one;
+        const struct lock_record *b = *(const struct lock_record *const *)other;
+
+        return strcmp(a->name, b->name) ?: (a->token > b->token) - (a->token < b->token);
+}
+
+static struct notable_page make_page(const struct lock_table *table, struct picks *picks,
+                                     const struct lock_record *last, bool has_more)
+{
+        const struct lock_record **holds = picks->certain;
+        size_t count = picks->certain_count;
+
+        for (size_t i = 0; i < picks->oldest_count; i++)
+                holds[count++] = picks->oldest[i];
+        qsort(holds, count, sizeof(const struct lock_record *), compare_holds);
+        if (has_more && (count == 0 || holds[count - 1] != last))
+                holds[count++] = last;
+
+        struct lock_view *views = alloc_zeroed(count + 1, sizeof(*views));
+        for (size_t i = 0; i < count; i++) {
+                const struct lock_name name = copy_name(holds[i]);
+                const bool is_found = lock_table_find_hold(table, &name, holds[i]->token, &views[i]);
+
+                assert(is_found);
+        }
+        return (struct notable_page){ .views = views, .count = count, .has_more = has_more };
+}
+
+static struct lock_record *find_first(const struct lock_table *table, const struct lock_name *prefix,
+                                      const struct lock_view *after)
+{
+        struct lock_view first;
+
+        if (!lock_table_next(table, prefix->text, prefix->size, after->name, after->name_size, after->token, &first))
+                return NULL;
+        return lock_table_seek_lock(table, first.name, first.name_size, first.token, /* behind= */ false);
+}
+
+static struct lock_record *find_next(struct lock_record *hold, const struct lock_name *prefix)
+{
+        struct lock_record *next = lock_table_next_lock(hold);
+
+        return next && strncmp(next->name, prefix->text, prefix->size) == 0 ? next : NULL;
+}
+
+struct notable_page lock_table_find_notable(const struct lock_table *table, const struct lock_name *prefix,
+                                            const struct lock_view *after, size_t limit)
+{
+        _cleanup_free_ const struct lock_record **room = alloc_zeroed(limit, sizeof(const struct lock_record *));
+        struct picks picks = { .certain = room };
+        struct lock_record *next = find_first(table, prefix, after);
+        const struct lock_record *last = NULL;
+
+        assert(limit > 0);
+        for (size_t looked = 0; next && looked < LIMIT_NOTABLE_LOOK_HOLDS; looked++) {
+                /* Each hold needs one free row: either it is picked, or it may be the last one. */
+                if (picks.certain_count + picks.oldest_count == limit)
+                        break;
+                if (is_certain(table, next))
+                        picks.certain[picks.certain_count++] = next;
+                else
+                        rank_by_age(&picks, next);
+                last = next;
+                next = find_next(next, prefix);
+        }
+        return make_page(table, &picks, last, /* has_more= */ next != NULL);
+}
