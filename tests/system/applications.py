@@ -14,14 +14,14 @@ PACKAGES = ("dlock-server", "dlockctl", "dlock-web", "dlock-redis", "libdlock0",
 WAYS = ("python", "redis", "http", "run", "plain")
 NOTES = "/var/lib/applications"
 PROGRAM = "/usr/local/bin/application.py"
-COMPILED = {"go": "/usr/local/bin/application", "java": "/usr/local/lib/application.jar"}
+COMPILED = "/usr/local/lib/application"
 # As dlock-clients(7) says. The hosts may run nothing from /tmp.
-COMPILE = f"""set -e; cd /root/shop; export GOTMPDIR=/root
+COMPILE = f"""set -e; cd /root/shop-$AGE; export GOTMPDIR=/root
 go mod init shop
 install -D -m 644 -t dlock go/dlock.go
-go build -o {COMPILED["go"]} application.go
+go build -o {COMPILED}-$AGE application.go
 javac -Xlint:all -Werror -d classes -sourcepath java Application.java
-jar --create --file {COMPILED["java"]} --main-class Application -C classes .
+jar --create --file {COMPILED}-$AGE.jar --main-class Application -C classes .
 """
 NUMBERS = itertools.count(1)
 
@@ -46,25 +46,26 @@ def install(host):
     host.run(f"mkdir -m 777 {NOTES} && if getent group dlock-redis; then usermod -aG dlock-redis bob; fi")
 
 
-def install_compiled(hosts):
-    """The first host builds the programs in Go and Java for all. They need the layer "languages".
+def install_compiled(hosts, age, tree):
+    """The first host builds the programs in Go and Java for all, with the clients of this tree. They need the layer "languages".
 
-    The clients come from the source, because the packages before 1.10.0 have none.
+    Their ways are then "go-AGE" and "java-AGE".
     """
     builder, *others = hosts
     for file in "go/dlock.go", "java/dlock/Dlock.java":
-        builder.push(ROOT / "src/webclients" / file, f"/root/shop/{file}")
+        builder.push(tree / "src/webclients" / file, f"/root/shop-{age}/{file}")
     for file in "application.go", "Application.java":
-        builder.push(ROOT / "tests/system/programs" / file, f"/root/shop/{file}")
-    builder.run(COMPILE, bound=300)
-    for path in COMPILED.values():
+        builder.push(ROOT / "tests/system/programs" / file, f"/root/shop-{age}/{file}")
+    builder.run(f"AGE={age}; {COMPILE}", bound=300)
+    for path in f"{COMPILED}-{age}", f"{COMPILED}-{age}.jar":
         for host in others:
             host.write(path, pathlib.Path(f"/proc/{builder.leader}/root{path}").read_bytes(), 0o755)
 
 
 def make(host, way, stop_s, ttl_s=10, is_busy=True):
     name = f"shop-{host.name}-{way}-{next(NUMBERS):03}"
-    program = {"go": COMPILED["go"], "java": f"java -jar {COMPILED['java']}"}.get(way, f"python3 {PROGRAM} {way}")
+    language, _, age = way.partition("-")
+    program = {"go": f"{COMPILED}-{age}", "java": f"java -jar {COMPILED}-{age}.jar"}.get(language, f"python3 {PROGRAM} {way}")
     command = f"/usr/bin/env TTL={ttl_s} {program} {name} {stop_s}{' busy' * is_busy}"
     return Application(host, name, f"dlockctl run --wait --ttl {ttl_s}s {name} -- sh -c 'exec {command}'" if way == "run" else command)
 
