@@ -686,7 +686,7 @@ type acquisition struct {
 	waitEnd moment
 	gate    *gate
 
-	isSent        bool // a PUT may have reached dlock-web
+	mayBeGranted  bool // a PUT may have reached dlock-web, and none has been refused since
 	hasTriedSpare bool
 }
 
@@ -705,7 +705,7 @@ func (lock endpoint) acquire(ctx context.Context, options Options) (answer, erro
 	if result.isGrant() {
 		return result, nil
 	}
-	if ctx.Err() != nil && !result.isFinal() && a.isSent {
+	if ctx.Err() != nil && !result.isFinal() && a.mayBeGranted {
 		a.withdraw()
 	}
 	return result, explainFailure(ctx, lock.name, result)
@@ -815,7 +815,7 @@ func (a *acquisition) wait(ctx context.Context, in lane, longest time.Duration) 
 
 func (a *acquisition) put(ctx context.Context, wait time.Duration, endAt moment) answer {
 	result := a.lock.send(ctx, a.describe(wait), endAt)
-	a.isSent = a.isSent || !result.isUnsent
+	a.mayBeGranted = (a.mayBeGranted || !result.isUnsent) && result.status != http.StatusConflict
 	return result
 }
 

@@ -648,7 +648,7 @@ class Acquisition {
     this.beginAt = now();
     this.waitEnd = this.beginAt + waitMs;
     this.gate = this.client.gates.get(endpoint.name) ?? new Gate();
-    this.isSent = false; // a PUT may have reached dlock-web
+    this.mayBeGranted = false; // a PUT may have reached dlock-web, and none has been refused since
     this.hasTriedSpare = false;
   }
 
@@ -656,7 +656,7 @@ class Acquisition {
     this.signal?.throwIfAborted();
     const answer = await this.passGate();
     if (answer.isGrant) return answer;
-    if (this.signal?.aborted && !answer.isFinal && this.isSent) await this.withdraw();
+    if (this.signal?.aborted && !answer.isFinal && this.mayBeGranted) await this.withdraw();
     throw explainFailure(this.endpoint.name, answer, this.signal);
   }
 
@@ -757,7 +757,7 @@ class Acquisition {
   async put(lane, waitMs, endAt) {
     try {
       const answer = await this.endpoint.send(this.describe(waitMs), endAt, this.signal);
-      if (!answer.isUnsent) this.isSent = true;
+      this.mayBeGranted = (this.mayBeGranted || !answer.isUnsent) && answer.status !== 409;
       return answer;
     } finally {
       lane.leave();

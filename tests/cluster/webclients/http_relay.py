@@ -76,12 +76,15 @@ class Relay(http.server.ThreadingHTTPServer):
 
 
 class Tunnel:
-    """It ends with the stack. With a context of ssl, its clients speak TLS. It delays the first request of each connection."""
+    """It ends with the stack. With a context of ssl, its clients speak TLS. It delays the first request of each connection.
+
+    If a test sets forgets_at to a method, the next such request is lost, and calls forget().
+    """
 
     def __init__(self, stack, web, tls=None, delay_s=0):
         self.listener = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
         self.web, self.tls, self.delay_s, self.port = web, tls, delay_s, self.listener.getsockname()[1]
-        self.pairs, self.forgotten = [], []
+        self.pairs, self.forgotten, self.forgets_at = [], [], None
         threading.Thread(target=self.accept, daemon=True).start()
         stack.callback(self.listener.shutdown, socket.SHUT_RDWR)
 
@@ -97,6 +100,10 @@ class Tunnel:
                 self.pairs.append((near, far))
                 time.sleep(self.delay_s)
                 while data := (source := select.select([near, far], [], [])[0][0]).recv(65536):
+                    if self.forgets_at and data.startswith(self.forgets_at.encode()):
+                        self.forgets_at = None
+                        self.forget()
+                        break
                     (far if source is near else near).sendall(data)
         if near not in self.forgotten:
             near.close()

@@ -95,18 +95,17 @@ def make_tls(directory):
 
 @needs_more_packages
 def test_a_lock_is_kept_if_all_old_connections_are_dead(languages=LANGUAGES):
-    """The tunnel with TLS offers HTTP/2, and passes on only what dlock-web understands."""
+    """A tunnel with TLS offers HTTP/2, and passes on only what dlock-web understands."""
     with gateway() as (stack, cluster, web):
         tls, trust = make_tls(cluster.directory)
-        secure, plain = Tunnel(stack, web, tls), Tunnel(stack, web, delay_s=0.1)
-        programs = [Program(stack, each, f"https://localhost:{secure.port}", trust, lock=f"tls-{each.name}", ttl=2 * TTL_MS) for each in languages]
-        for program in programs:
-            program.wait_for_lock()
-        secure.forget()
+        programs = []
         for language in languages:
-            programs.append(Program(stack, language, url_of(plain), ttl=2 * TTL_MS, warm=8))
-            programs[-1].wait_for_lock()
-        plain.forget()
+            secure, plain = Tunnel(stack, web, tls), Tunnel(stack, web, delay_s=0.1)
+            for tunnel, scheme, warm in (secure, "https", 0), (plain, "http", 8):
+                server = f"{scheme}://localhost:{tunnel.port}"
+                programs.append(Program(stack, language, server, trust, lock=f"{scheme}-{language.name}", ttl=2 * TTL_MS, warm=warm))
+                programs[-1].wait_for_lock()
+                tunnel.forgets_at = "POST"
         web.take("clock", ttl_ms=2 * TTL_MS)
         web.take("clock", wait_ms=LONG_MS)
         finish(programs, "ok")
@@ -259,39 +258,39 @@ def test_locks_keep_half_their_speed_beside_5000_held_ones_and_none_is_lost(lang
 # --- mutations ---
 
 BUGS = {
-    "Z22: the clock stands still in a suspend": (test_a_client_notices_a_suspend_without_any_answer, {
+    "Z23: the clock stands still in a suspend": (test_a_client_notices_a_suspend_without_any_answer, {
         GO: ("return monotonic + clock.uptimeAhead", "return monotonic"),
         JAVA: ("Math.max(0, asleepMs)", "0"),
         NODE: ("return monotonic + clock.uptimeAhead;", "return monotonic;")}),
-    "Z22: a step of the wall clock counts as a suspend": (test_a_step_of_the_wall_clock_ends_no_lock, {
+    "Z23: a step of the wall clock counts as a suspend": (test_a_step_of_the_wall_clock_ends_no_lock, {
         GO: ("/proc/uptime", "/proc/none"),
         JAVA: ("/proc/uptime", "/proc/none"),
         NODE: ("1000 * os.uptime()", "wall")}),
-    "Z25: a renewal waits on a dead connection until the end": (test_a_lock_is_kept_if_all_old_connections_are_dead, {
+    "Z26: a renewal waits on a dead connection until the end": (test_a_lock_is_kept_if_all_old_connections_are_dead, {
         GO: ("clamp(l.ttl/3, 0, patience)", "l.ttl"),
         JAVA: ("Math.min(ttlMs / 3, PATIENCE_MS)", "ttlMs"),
         NODE: ("Math.min(this.ttlMs / 3, PATIENCE_MS)", "this.ttlMs")}),
-    "Z26: a wait for a missing dlock-web never ends": (test_an_endless_wait_ends_with_the_cause_if_dlock_web_was_never_there, {
+    "Z27: a wait for a missing dlock-web never ends": (test_an_endless_wait_ends_with_the_cause_if_dlock_web_was_never_there, {
         GO: ("if !a.gate.isReached.Load() {", "if false {"),
         JAVA: ("(gate.isReached ? waitEnd : beginAt)", "waitEnd"),
         NODE: ("(this.gate.isReached ? this.waitEnd : this.beginAt)", "this.waitEnd")}),
-    "Z26: a restart of dlock-web ends a wait": (test_no_wait_ends_in_a_long_restart_of_dlock_web, {
+    "Z27: a restart of dlock-web ends a wait": (test_no_wait_ends_in_a_long_restart_of_dlock_web, {
         GO: ("if !a.gate.isReached.Load() {", "if true {"),
         JAVA: ("(gate.isReached ? waitEnd : beginAt)", "beginAt"),
         NODE: ("(this.gate.isReached ? this.waitEnd : this.beginAt)", "this.beginAt")}),
-    "Z26: a wait does not probe its connection": (test_a_wait_notices_a_dead_host_within_a_minute_and_a_healthy_one_keeps_its_place, {
+    "Z27: a wait does not probe its connection": (test_a_wait_notices_a_dead_host_within_a_minute_and_a_healthy_one_keeps_its_place, {
         GO: ("KeepAlive: keepAlive", "KeepAlive: -1"),
         JAVA: ("hastenProbes(channel);", ""),
         NODE: ("KEEP_ALIVE_MS = 5000", "KEEP_ALIVE_MS = 500000")}),
-    "Z27: Retry-After is ignored": (test_a_waiter_pauses_as_long_as_dlock_web_asks, {
+    "Z28: Retry-After is ignored": (test_a_waiter_pauses_as_long_as_dlock_web_asks, {
         GO: ("time.Duration(seconds) * time.Second", "time.Duration(seconds)"),
         JAVA: ("1000 * Long.parseLong(retryAfter)", "1"),
         NODE: ("1000 * Number(response", "Number(response")}),
-    "Z27: each waiter asks dlock-web": (test_the_waiters_for_one_lock_need_few_connections_and_all_get_it, {
+    "Z28: each waiter asks dlock-web": (test_the_waiters_for_one_lock_need_few_connections_and_all_get_it, {
         GO: ("make(lane, waitsForOneLock)", "make(lane, mostWaits)"),
         JAVA: ("new Lane(WAITS_FOR_ONE_LOCK)", "new Lane(MOST_WAITS)"),
         NODE: ("new Lane(WAITS_FOR_ONE_LOCK)", "new Lane(MOST_WAITS)")}),
-    "Z27: each renewal has its own connection or thread": (test_held_locks_need_few_connections_and_threads, {
+    "Z28: each renewal has its own connection or thread": (test_held_locks_need_few_connections_and_threads, {
         GO: ("\t\tl.renew()\n\t\tl.isRenewing.Store(false)", "\t\tgo func(l *lease) { l.renew(); l.isRenewing.Store(false) }(l)"),
         JAVA: ("keeper.add(this);", "keeper.add(this); THREADS.execute(() -> LockSupport.parkNanos(ttlMs * 1_000_000));"),
         NODE: ("await lease.renew();", "lease.renew();")}),

@@ -164,23 +164,23 @@ def test_a_follower_hears_each_leader_and_says_unknown_if_its_node_is_cut_off_or
 # --- mutations ---
 
 BUGS = {
-    "Z23: the work begins without its run": (test_no_task_runs_unless_the_gateway_has_begun_its_run, {
+    "Z24: the work begins without its run": (test_no_task_runs_unless_the_gateway_has_begun_its_run, {
         GO: ("result.status != http.StatusNoContent", "!result.isFinal()"),
         JAVA: ("answer.status != 204", "!answer.isFinal()"),
         NODE: ("answer.status !== 204", "!answer.isFinal")}),
-    "Z23: a skipped task looks like a held lock": (test_one_replica_runs_a_task_and_the_others_are_skipped, {
+    "Z24: a skipped task looks like a held lock": (test_one_replica_runs_a_task_and_the_others_are_skipped, {
         GO: ("explain(ErrSkipped,", "explain(ErrHeld,"),
         JAVA: ("new SkippedException(", "new HeldException("),
         NODE: ("new SkippedError(", "new HeldError(")}),
-    "Z23: a failure is recorded as a success": (test_a_task_that_fails_is_a_problem, {
+    "Z24: a failure is recorded as a success": (test_a_task_that_fails_is_a_problem, {
         GO: ("result := runFailed", "result := runOK"),
         JAVA: ("= Result.FAILED;", "= Result.OK;"),
         NODE: (": 'failed');", ": 'ok');")}),
-    "Z23: work that has not begun uses up its period": (test_a_task_that_is_cancelled_before_its_work_leaves_its_period_to_another_replica, {
+    "Z24: work that has not begun uses up its period": (test_a_task_that_is_cancelled_before_its_work_leaves_its_period_to_another_replica, {
         GO: ("held.finish(runUnused)", "held.finish(runStopped)"),
         JAVA: ("= Result.UNUSED;", "= Result.STOPPED;"),
         NODE: ("finish('unused')", "finish('stopped')")}),
-    "Z24: a node that is cut off names the leader": (test_a_follower_hears_each_leader_and_says_unknown_if_its_node_is_cut_off_or_down, {
+    "Z25: a node that is cut off names the leader": (test_a_follower_hears_each_leader_and_says_unknown_if_its_node_is_cut_off_or_down, {
         GO: ("result.LeaderAgeMs == nil || milliseconds(*result.LeaderAgeMs) > oldestView", "false"),
         JAVA: ('!(answer.fields.get("leader_age_ms") instanceof Long ageMs) || ageMs > OLDEST_VIEW_MS', "name == null"),
         NODE: ("(answer.fields.leader_age_ms ?? Infinity) > OLDEST_VIEW_MS", "false")}),

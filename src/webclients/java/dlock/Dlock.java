@@ -1022,7 +1022,7 @@ public final class Dlock {
         private final long waitEnd;
 
         private Gate gate;
-        private boolean isSent; // a PUT may have reached dlock-web
+        private boolean mayBeGranted; // a PUT may have reached dlock-web, and none has been refused since
         private boolean hasTriedSpare;
 
         Acquisition(Endpoint endpoint, Map<String, Object> fields, long waitMs) {
@@ -1036,7 +1036,7 @@ public final class Dlock {
             try {
                 answer = passGate();
             } catch (InterruptedException interrupt) {
-                if (isSent) {
+                if (mayBeGranted) {
                     withdraw();
                 }
                 throw interrupt;
@@ -1158,13 +1158,13 @@ public final class Dlock {
 
         /** Leaves the lane, in which the caller has a place. */
         private Answer put(Lane lane, long waitMs, long endAt) throws InterruptedException {
-            boolean isUnsent = false;
+            boolean wasInDoubt = mayBeGranted;
+            mayBeGranted = true; // it stays so after an interrupt
             try {
                 Answer answer = endpoint.send(describe(waitMs), endAt);
-                isUnsent = answer.isUnsent;
+                mayBeGranted = (wasInDoubt || !answer.isUnsent) && answer.status != 409;
                 return answer;
             } finally {
-                isSent |= !isUnsent;
                 lane.leave();
             }
         }
