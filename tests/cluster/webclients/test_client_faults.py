@@ -20,10 +20,9 @@ from client_trials import (
     wait_for_a_whole_lease,
 )
 from http_relay import Relay, Tunnel
-from kinds import needs_more_packages, takes_long
+from kinds import needs_idle_machine, needs_more_packages, takes_long
 from languages import GO, JAVA, LANGUAGES, NODE, Program, url_of
 from nodes import PATIENCE, go_on, ms, pause, wait_until
-from serving import hold_all
 
 HOUR_MS = 3600000
 
@@ -212,7 +211,7 @@ def test_held_locks_need_few_connections_and_threads(languages=LANGUAGES):
 
 
 def check_speed_beside_crowd(languages, settle, **words):
-    """The best of three counts, because other tests run too."""
+    """The best of three counts, because the first ones warm the program up."""
     def measure():
         return [max(count_turns(program, lock, workers) for _ in range(3)) for lock, workers in (("own", 1), ("busy", 8))]
 
@@ -225,32 +224,39 @@ def check_speed_beside_crowd(languages, settle, **words):
                 count_turns(program, "warm-up", 1)
                 beside = measure()
                 assert program.count_in_proc("fd") < 1100
-            assert all(2 * after >= before for before, after in zip(alone, beside, strict=True)), (language.name, alone, beside)
             program.finish_work()
-            assert program.expect("done", 4 * PATIENCE)[0] == "ok"
+            assert (end := program.expect("done", 4 * PATIENCE))[0] == "ok", end
+            assert all(2 * after >= before for before, after in zip(alone, beside, strict=True)), (language.name, alone, beside)
 
 
 @contextlib.contextmanager
 def held_by_another(cluster, count):
-    names = [f"db-{number}" for number in range(count)]
-    hold_all(cluster, names)
+    """The nodes remember the last request of each handle, so there are few."""
+    def send_all(kind, first_seq, tokens):
+        frames = [(kind, wire.request_body(kind, ms(30), f"db-{number}", handles[number % 1000], first_seq + number // 1000, token=token))
+                  for number, token in enumerate(tokens)]
+        with cluster.leader.client("another") as client:
+            answers = pipelined(client, frames)
+        assert all(answer.outcome == wire.YES for answer in answers), answers[0]
+        return [answer.token for answer in answers]
+
+    handles = [os.urandom(16) for _ in range(1000)]
+    tokens = send_all(wire.PREEMPT, 1, count * [0])
     yield
-    with cluster.leader.client("many") as client:
-        frames = [(wire.RELEASE, wire.request_body(wire.RELEASE, ms(30), name, os.urandom(16), 1)) for name in names]
-        assert all(answer.outcome == wire.YES for answer in pipelined(client, frames))
+    send_all(wire.RELEASE, 100, tokens)
 
 
-@takes_long
+@needs_idle_machine
 def test_locks_keep_half_their_speed_beside_5000_waiters_for_one_lock(languages=LANGUAGES):
     check_speed_beside_crowd(languages, lambda cluster: held_by_another(cluster, 1), locks=1)
 
 
-@takes_long
+@needs_idle_machine
 def test_locks_keep_half_their_speed_beside_5000_waiters_for_as_many_locks(languages=LANGUAGES):
     check_speed_beside_crowd(languages, lambda cluster: held_by_another(cluster, 5000), locks=5000)
 
 
-@takes_long
+@needs_idle_machine
 def test_locks_keep_half_their_speed_beside_5000_held_ones_and_none_is_lost(languages=LANGUAGES):
     check_speed_beside_crowd(languages, lambda _: contextlib.nullcontext(), locks=5000, hold=1, ttl=ms(15))
 
