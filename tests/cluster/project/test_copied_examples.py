@@ -21,6 +21,7 @@ NOT_HERE = {
     "dlock-python.7.md: A TASK IN EACH PERIOD": "test_python_tasks.py runs it twice",
     "dlock-python.7.md: ELECT A LEADER": "test_leaders.py runs two candidates and a follower",
     "dlock-web.8.md: TASKS": "test_manual.py runs it twice",
+    "upgrade-in-turn": "test_upgrade_in_turn.py runs it on three booted hosts",
     "DlockStore.php": "it is no program, and test_redis_clients.py uses it twice",
     "dlock-web.8.md: TERRAFORM": "test_terraform_itself.py runs it twice at once",
 }
