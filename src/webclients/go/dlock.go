@@ -74,6 +74,7 @@ const (
 // Each open request needs a connection. dlock-web lets a user have 1,280, and 1,000 of them may wait.
 const (
 	mostAsks        = 32
+	mostPolls       = 2
 	mostReleases    = 64
 	mostRenewals    = 64
 	mostWaits       = 832
@@ -159,8 +160,8 @@ type Client struct {
 	gateway *gateway // is nil if the server is invalid
 	keeper  keeper
 
-	asks, releases, waits, spareWaits lane
-	crowd                             atomic.Int64 // the callers that pause between two requests for a lock
+	asks, polls, releases, waits, spareWaits lane
+	crowd                                    atomic.Int64 // the callers that pause between two requests for a lock
 
 	mutex sync.Mutex
 	gates map[string]*gate // by the name of the lock
@@ -173,6 +174,7 @@ func New(server string) *Client {
 		gateway:    newGateway(server),
 		keeper:     keeper{leases: map[*lease]struct{}{}},
 		asks:       make(lane, mostAsks),
+		polls:      make(lane, mostPolls),
 		releases:   make(lane, mostReleases),
 		waits:      make(lane, mostWaits),
 		spareWaits: make(lane, mostSpareWaits),
@@ -757,12 +759,12 @@ func (a *acquisition) askUntilDecided(ctx context.Context, mayWait bool) answer 
 	return answer{Detail: ctx.Err().Error()}
 }
 
-// attempt sends a wait if it finds a place for that within the pause, and otherwise a try.
+// attempt sends a wait if it finds a place for that within the pause. Otherwise it sends a try, which is then a poll.
 // Each caller may once take a spare place for a moment, so that a busy lock stays fast beside thousands of long waits.
 func (a *acquisition) attempt(ctx context.Context, mayWait bool, pause time.Duration) (result answer, isDecided bool) {
 	client := a.lock.client
 	if !mayWait || now() >= a.waitEnd {
-		return a.try(ctx)
+		return a.enterAndTry(ctx)
 	}
 	if client.waits.enter(ctx, 0) {
 		return a.wait(ctx, client.waits, longestWait)
@@ -774,22 +776,33 @@ func (a *acquisition) attempt(ctx context.Context, mayWait bool, pause time.Dura
 		}
 	}
 
-	client.crowd.Add(1)
-	hasPlace := client.waits.enter(ctx, clamp(now()+pause, 0, a.waitEnd))
-	client.crowd.Add(-1)
-	if hasPlace {
-		return a.wait(ctx, client.waits, longestWait)
+	// A poll that finds no place is left out, so that polls never take much of a slow cluster.
+	for pause > 0 && now() < a.waitEnd && ctx.Err() == nil {
+		client.crowd.Add(1)
+		hasPlace := client.waits.enter(ctx, clamp(now()+pause, 0, a.waitEnd))
+		client.crowd.Add(-1)
+		if hasPlace {
+			return a.wait(ctx, client.waits, longestWait)
+		}
+		if ctx.Err() == nil && client.polls.enter(ctx, 0) {
+			return a.try(ctx, client.polls)
+		}
 	}
-	return a.try(ctx)
+	return a.enterAndTry(ctx)
 }
 
-func (a *acquisition) try(ctx context.Context) (result answer, isDecided bool) {
-	asks, endAt := a.lock.client.asks, a.waitEnd+patience
-	if ctx.Err() != nil || !asks.enter(ctx, endAt) {
+func (a *acquisition) enterAndTry(ctx context.Context) (result answer, isDecided bool) {
+	asks := a.lock.client.asks
+	if ctx.Err() != nil || !asks.enter(ctx, a.waitEnd+patience) {
 		return notInTime, false
 	}
-	defer asks.leave()
-	result = a.put(ctx, 0, clamp(now()+patience, 0, endAt))
+	return a.try(ctx, asks)
+}
+
+// try leaves the lane, in which the caller has a place.
+func (a *acquisition) try(ctx context.Context, in lane) (result answer, isDecided bool) {
+	defer in.leave()
+	result = a.put(ctx, 0, clamp(now(), 0, a.waitEnd)+patience)
 	if result.isFromGateway() || result.isLate {
 		a.gate.isReached.Store(true)
 	}

@@ -36,6 +36,7 @@ const LONGEST_ANSWER = 8 << 20; // a lock with 1,000 holders and 1,000 waiters
 
 // Each open request needs a connection. dlock-web lets a user have 1,280, and 1,000 of them may wait.
 const MOST_ASKS = 32;
+const MOST_POLLS = 2;
 const MOST_RELEASES = 64;
 const MOST_RENEWALS = 64;
 const MOST_WAITS = 832;
@@ -224,6 +225,7 @@ class Client {
     this.gateway = new Gateway(server);
     this.keeper = new Keeper();
     this.asks = new Lane(MOST_ASKS);
+    this.polls = new Lane(MOST_POLLS);
     this.releases = new Lane(MOST_RELEASES);
     this.waits = new Lane(MOST_WAITS);
     this.spareWaits = new Lane(MOST_SPARE_WAITS);
@@ -704,30 +706,39 @@ class Acquisition {
   }
 
   /**
-   * Sends a wait if it finds a place for that within the pause, and otherwise a try.
+   * Sends a wait if it finds a place for that within the pause. Otherwise it sends a try, which is then a poll.
    * Each caller may once take a spare place for a moment, so that a busy lock stays fast beside thousands of long waits.
    * @param {boolean} mayWait
    * @param {number} pauseMs
    */
   async attempt(mayWait, pauseMs) {
     const { client } = this;
-    if (!mayWait || now() >= this.waitEnd) return this.sendTry();
+    if (!mayWait || now() >= this.waitEnd) return this.enterAndTry();
     if (client.waits.enter(0)) return this.sendWait(client.waits, LONGEST_WAIT_MS);
     if (!this.hasTriedSpare) {
       this.hasTriedSpare = true;
       if (client.spareWaits.enter(0)) return this.sendWait(client.spareWaits, SPARE_WAIT_MS);
     }
 
-    client.crowd++;
-    const hasPlace = await client.waits.enter(Math.min(now() + pauseMs, this.waitEnd), this.signal);
-    client.crowd--;
-    return hasPlace ? this.sendWait(client.waits, LONGEST_WAIT_MS) : this.sendTry();
+    // A poll that finds no place is left out, so that polls never take much of a slow cluster.
+    while (pauseMs > 0 && now() < this.waitEnd && !this.signal?.aborted) {
+      client.crowd++;
+      const hasPlace = await client.waits.enter(Math.min(now() + pauseMs, this.waitEnd), this.signal);
+      client.crowd--;
+      if (hasPlace) return this.sendWait(client.waits, LONGEST_WAIT_MS);
+      if (client.polls.enter(0)) return this.sendTry(client.polls);
+    }
+    return this.enterAndTry();
   }
 
-  async sendTry() {
-    const endAt = this.waitEnd + PATIENCE_MS;
-    if (!(await this.client.asks.enter(endAt, this.signal))) return { answer: Answer.notInTime(), isDecided: false };
-    const answer = await this.put(this.client.asks, 0, Math.min(now() + PATIENCE_MS, endAt));
+  async enterAndTry() {
+    const hasPlace = await this.client.asks.enter(this.waitEnd + PATIENCE_MS, this.signal);
+    return hasPlace ? this.sendTry(this.client.asks) : { answer: Answer.notInTime(), isDecided: false };
+  }
+
+  /** @param {Lane} lane */
+  async sendTry(lane) {
+    const answer = await this.put(lane, 0, Math.min(now(), this.waitEnd) + PATIENCE_MS);
     if (answer.isFromGateway || answer.isLate) this.gate.isReached = true;
 
     if (answer.status !== 409 || answer.cause === 'too-soon' || this.waitEnd === this.beginAt) return { answer, isDecided: answer.isFinal };

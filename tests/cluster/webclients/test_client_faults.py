@@ -180,7 +180,7 @@ def gather(programs):
 
 def count_turns(program, lock, workers):
     program.send(f"{lock} {workers}")
-    return int(program.expect("turns")[0])
+    return int(program.expect("turns", 4 * PATIENCE)[0])
 
 
 @needs_more_packages
@@ -194,6 +194,23 @@ def test_the_waiters_for_one_lock_need_few_connections_and_all_get_it(languages=
             count_turns(program, "other", 1)
             assert shown(cluster, "db-0")["waiting"] == 64
             assert web.release("db-0", token).status == 204
+            finish([program], "ok")
+
+
+@takes_long
+def test_a_caller_without_a_place_for_its_wait_still_gets_its_lock(languages=LANGUAGES):
+    """Of 200 callers, one may wait. The lock of another one becomes free."""
+    with gateway(languages=[]) as (stack, cluster, web):
+        for language in languages:
+            tokens = {lock: web.take(lock, ttl_ms=LONG_MS) for lock in (f"db-{number}" for number in range(200))}
+            (program,) = start(stack, [language._replace(bug=("= 832", "= 1"))], web, lock="db", wait="forever", work="crowd", workers=200, locks=200)
+            gather([program])
+            count_turns(program, "other", 1)
+            last = next(lock for lock in reversed(tokens) if not shown(cluster, lock)["waiting"])
+            web.release(last, tokens.pop(last))
+            wait_until(lambda last=last: tokens_of(cluster, last), "the caller to get its lock")
+            for lock, token in tokens.items():
+                web.release(lock, token)
             finish([program], "ok")
 
 
@@ -221,7 +238,8 @@ def check_speed_beside_crowd(languages, settle, **words):
             alone = measure()
             with settle(cluster):
                 gather([program])
-                count_turns(program, "warm-up", 1)
+                # Its first try waits behind those of the crowd.
+                count_turns(program, "warm-up", 32)
                 beside = measure()
                 assert program.count_in_proc("fd") < 1100
             program.finish_work()

@@ -95,6 +95,7 @@ public final class Dlock {
 
     // Each open request needs a connection. dlock-web lets a user have 1,280, and 1,000 of them may wait.
     private static final int MOST_ASKS = 32;
+    private static final int MOST_POLLS = 2;
     private static final int MOST_RELEASES = 64;
     private static final int MOST_RENEWALS = 64;
     private static final int MOST_WAITS = 832;
@@ -223,6 +224,7 @@ public final class Dlock {
     private final Gateway gateway;
     private final Keeper keeper = new Keeper();
     private final Lane asks = new Lane(MOST_ASKS);
+    private final Lane polls = new Lane(MOST_POLLS);
     private final Lane releases = new Lane(MOST_RELEASES);
     private final Lane waits = new Lane(MOST_WAITS);
     private final Lane spareWaits = new Lane(MOST_SPARE_WAITS);
@@ -1102,12 +1104,12 @@ public final class Dlock {
         }
 
         /**
-         * Sends a wait if it finds a place for that within the pause, and otherwise a try.
+         * Sends a wait if it finds a place for that within the pause. Otherwise it sends a try, which is then a poll.
          * Each caller may once take a spare place for a moment, so that a busy lock stays fast beside thousands of long waits.
          */
         private Attempt attempt(boolean mayWait, long pauseMs) throws InterruptedException {
             if (!mayWait || now() >= waitEnd) {
-                return sendTry();
+                return enterAndTry();
             }
             if (waits.enter(0)) {
                 return sendWait(waits, LONGEST_WAIT_MS);
@@ -1119,22 +1121,31 @@ public final class Dlock {
                 }
             }
 
-            boolean hasPlace;
-            crowd.incrementAndGet();
-            try {
-                hasPlace = waits.enter(Math.min(now() + pauseMs, waitEnd));
-            } finally {
-                crowd.decrementAndGet();
+            // A poll that finds no place is left out, so that polls never take much of a slow cluster.
+            while (pauseMs > 0 && now() < waitEnd) {
+                boolean hasPlace;
+                crowd.incrementAndGet();
+                try {
+                    hasPlace = waits.enter(Math.min(now() + pauseMs, waitEnd));
+                } finally {
+                    crowd.decrementAndGet();
+                }
+                if (hasPlace) {
+                    return sendWait(waits, LONGEST_WAIT_MS);
+                }
+                if (polls.enter(0)) {
+                    return sendTry(polls);
+                }
             }
-            return hasPlace ? sendWait(waits, LONGEST_WAIT_MS) : sendTry();
+            return enterAndTry();
         }
 
-        private Attempt sendTry() throws InterruptedException {
-            long endAt = waitEnd + PATIENCE_MS;
-            if (!asks.enter(endAt)) {
-                return new Attempt(Answer.notInTime(), false);
-            }
-            Answer answer = put(asks, 0, Math.min(now() + PATIENCE_MS, endAt));
+        private Attempt enterAndTry() throws InterruptedException {
+            return asks.enter(waitEnd + PATIENCE_MS) ? sendTry(asks) : new Attempt(Answer.notInTime(), false);
+        }
+
+        private Attempt sendTry(Lane lane) throws InterruptedException {
+            Answer answer = put(lane, 0, Math.min(now(), waitEnd) + PATIENCE_MS);
             if (answer.isFromGateway() || answer.isLate) {
                 gate.isReached = true;
             }
