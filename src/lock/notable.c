@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/alloc.h"
-#include "base/text.h"
 #include "format/hold_unit.h"
 #include "format/rule.h"
 #include "lock/record.h"
@@ -47,7 +46,7 @@ static bool is_certain(const struct lock_table *table, const struct lock_record 
 
         if (mentions(holder, HOLD_UNIT_PREFIX) || mentions(holder, "dlock-reboot."))
                 return true;
-        return text_after(hold->name, RULE_STOPPED) || has_waiters(table, hold);
+        return strncmp(hold->name, RULE_STOPPED, strlen(RULE_STOPPED)) == 0 || has_waiters(table, hold);
 }
 
 /* Tokens rise with each grant. Of two holds with one token, the earlier name stays ahead. */
