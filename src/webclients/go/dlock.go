@@ -1053,8 +1053,8 @@ func (k *keeper) tick() time.Duration {
 	k.due = nil
 	for l := range k.leases {
 		// A renewer that fails knows why, so it has one tick in which to report the loss.
-		if at >= l.stopAt()+shortestTick || l.loss.Load() != nil {
-			l.check()
+		// One that was frozen may extend the lease just now, and then it still needs the keeper.
+		if l.loss.Load() != nil || (at >= l.stopAt()+shortestTick && l.check() != nil) {
 			delete(k.leases, l)
 			continue
 		}

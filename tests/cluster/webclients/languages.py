@@ -19,7 +19,8 @@ With these words for "work", it does something else:
             It prints "gathered" at once, or with "hold" when all have their locks.
             A line such as "db 4" lets four more workers take turns at that lock for two seconds, and prints "turns COUNT".
 
-In Java, "pool" lets a pool acquire the lock for the main thread.
+In Java, "pool" lets a pool acquire the lock for the main thread. With "glutton", the work first exhausts the heap for a moment.
+With "stuck", another thread holds the lock of that name, and hangs in a write. It prints "stuck" when it is interrupted.
 The word "inner" names a second lock. The program holds it until the line "leave", and ignores its errors.
 
 It prints "working TOKEN" when its work begins, and "done KIND MESSAGE" at the end. The message of a client's error begins

@@ -1,4 +1,4 @@
-"""The clients for Go, Java and Node.js with wrong clocks, dead connections, and thousands of locks."""
+"""The clients for Go, Java and Node.js with wrong clocks, dead connections, troubles of the JVM, and thousands of locks."""
 import contextlib
 import itertools
 import os
@@ -11,12 +11,14 @@ from asking import pipelined, shown, tokens_of, wait_for_queue
 from client_trials import (
     LONG_MS,
     TTL_MS,
+    break_lock,
     check_mutations_are_found,
     check_mutations_fit,
     finish,
     gateway,
     gateway_of,
     start,
+    start_holders,
     wait_for_a_whole_lease,
 )
 from http_relay import Relay, Tunnel
@@ -169,6 +171,28 @@ def test_a_waiter_pauses_as_long_as_dlock_web_asks(languages=LANGUAGES):
         assert all(later.at - earlier.at > 0.9 for relay in relays for earlier, later in itertools.pairwise(relay.seen))
 
 
+# --- troubles of the JVM ---
+
+@needs_more_packages
+def test_java_still_tells_of_a_loss_after_its_heap_was_full(languages=(JAVA,)):
+    with gateway(languages=languages) as (stack, cluster, web):
+        (program,) = start_holders(stack, languages, web, variables={"JAVA_TOOL_OPTIONS": "-Xmx8m"}, ttl=4 * TTL_MS, glutton=1)
+        break_lock(cluster, program.lock)
+        program.wait_for_stop("lost")
+        finish([program], "lost")
+
+
+@needs_more_packages
+def test_java_keeps_its_other_locks_while_an_interrupt_hangs(languages=(JAVA,)):
+    with gateway(languages=languages) as (stack, cluster, web):
+        (program,) = start_holders(stack, languages, web, ttl=2 * TTL_MS, stuck="archive")
+        break_lock(cluster, "archive")
+        program.expect("stuck")
+        web.take("clock", ttl_ms=2 * TTL_MS)
+        web.take("clock", wait_ms=LONG_MS)
+        finish([program], "ok")
+
+
 # --- many locks ---
 
 def gather(programs):
@@ -282,6 +306,10 @@ def test_locks_keep_half_their_speed_beside_5000_held_ones_and_none_is_lost(lang
 # --- mutations ---
 
 BUGS = {
+    "Z19: a full heap ends the keeper": (test_java_still_tells_of_a_loss_after_its_heap_was_full, {
+        JAVA: ("catch (OutOfMemoryError full)", "catch (StackOverflowError full)")}),
+    "Z19: the keeper waits for an interrupt": (test_java_keeps_its_other_locks_while_an_interrupt_hangs, {
+        JAVA: ("if (lease.loss != null) {", "if (!lease.isHeld()) {")}),
     "Z23: the clock stands still in a suspend": (test_a_client_notices_a_suspend_without_any_answer, {
         GO: ("return monotonic + clock.uptimeAhead", "return monotonic"),
         JAVA: ("Math.max(0, asleepMs)", "0"),

@@ -1232,7 +1232,7 @@ public final class Dlock {
         private volatile Result result = Result.UNUSED;
 
         private final Object guard = new Object(); // of the following fields
-        private Answer loss; // why the lock is lost, or null
+        private volatile Answer loss; // why the lock is lost, or null. The keeper reads it without the guard
         private boolean isWorking; // so a loss must be told
         private boolean isClosed;
 
@@ -1454,16 +1454,23 @@ public final class Dlock {
             leases.remove(lease);
         }
 
-        /** An interrupt does not end the ticks, because no work may go on without them. */
         private void startTicking() {
             if (!isTicking) {
-                THREADS.execute(() -> {
-                    for (long pauseMs = LONGEST_TICK_MS; pauseMs != 0; pauseMs = tick()) {
-                        Thread.interrupted();
-                        LockSupport.parkNanos(MILLISECONDS.toNanos(pauseMs));
-                    }
-                });
+                THREADS.execute(this::tickUntilIdle);
                 isTicking = true;
+            }
+        }
+
+        /** Neither an interrupt nor a full heap ends the ticks, because no work may go on without them. */
+        private void tickUntilIdle() {
+            for (long pauseMs = LONGEST_TICK_MS; pauseMs != 0;) {
+                try {
+                    Thread.interrupted();
+                    LockSupport.parkNanos(MILLISECONDS.toNanos(pauseMs));
+                    pauseMs = tick();
+                } catch (OutOfMemoryError full) {
+                    pauseMs = SHORTEST_TICK_MS;
+                }
             }
         }
 
@@ -1473,13 +1480,14 @@ public final class Dlock {
             long pauseMs = LONGEST_TICK_MS;
             List<Map.Entry<Long, Lock>> found = new ArrayList<>(); // with their times, which must not change in the sort
             for (Lock lease : List.copyOf(leases)) {
-                // A renewer that fails knows why, so it has one tick in which to report the loss.
-                boolean isRenewerFirst = lease.isRenewing && at < lease.stopAt() + SHORTEST_TICK_MS;
-                if (at >= lease.renewAt() && !isRenewerFirst && !lease.isHeld()) {
+                if (lease.loss != null) {
                     leases.remove(lease);
                     continue;
                 }
-                if (at >= lease.renewAt() && !lease.isRenewing) {
+                // A renewer that fails knows why, so it has one tick in which to report the loss.
+                if (at >= lease.stopAt() + (lease.isRenewing ? SHORTEST_TICK_MS : 0)) {
+                    checkAside(lease);
+                } else if (at >= lease.renewAt() && !lease.isRenewing) {
                     found.add(Map.entry(lease.stopAt(), lease));
                 }
                 pauseMs = clamp(lease.renewAt() - at, SHORTEST_TICK_MS, pauseMs);
@@ -1499,6 +1507,13 @@ public final class Dlock {
             connections.removeIf(connection -> !connection.channel.isOpen());
             isTicking = !leases.isEmpty() || !connections.isEmpty();
             return isTicking ? pauseMs : 0;
+        }
+
+        /** The interrupt of a worker that writes to a file waits for the end of that write. The other leases cannot. */
+        private static void checkAside(Lock lease) {
+            if (!startThread(lease::isHeld)) {
+                lease.isHeld();
+            }
         }
 
         private void renewAllDue() {

@@ -2,6 +2,7 @@
 import dlock.Dlock;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
+import java.nio.channels.spi.AbstractInterruptibleChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -23,6 +24,7 @@ final class Main {
     static final BufferedReader INPUT = new BufferedReader(new InputStreamReader(System.in));
     static final ExecutorService THREADS = Executors.newCachedThreadPool();
     static Dlock dlock;
+    static volatile Object ballast;
 
     interface Worker {
         void work(int number) throws Exception;
@@ -87,6 +89,12 @@ final class Main {
             return;
         }
         request(SETTINGS.get("lock")).run(lock -> {
+            if (SETTINGS.containsKey("glutton")) {
+                exhaustHeap();
+            }
+            if (SETTINGS.containsKey("stuck")) {
+                StuckWork.start(SETTINGS.get("stuck"));
+            }
             if (SETTINGS.containsKey("inner")) {
                 holdInner(leave);
             } else {
@@ -102,6 +110,53 @@ final class Main {
                 default -> listen(lock, finish);
             }
         });
+    }
+
+    /** For a second, no thread gets any memory. */
+    static void exhaustHeap() throws InterruptedException {
+        Thread.setDefaultUncaughtExceptionHandler((thread, thrown) -> { });
+        Thread.sleep(1); // the first call needs memory
+        for (int size = 1 << 16; size > 0;) {
+            try {
+                Object[] piece = new Object[size];
+                piece[0] = ballast;
+                ballast = piece;
+            } catch (OutOfMemoryError full) {
+                size /= 16;
+            }
+        }
+        Thread.sleep(1000);
+        ballast = null;
+    }
+
+    /** Work that writes to a dead file server. An interrupt closes its channel, and that waits for the end of the write. */
+    static final class StuckWork extends AbstractInterruptibleChannel {
+        private final Semaphore never = new Semaphore(0);
+
+        static void start(String lock) {
+            Semaphore begun = new Semaphore(0);
+            Thread thread = new Thread(() -> new StuckWork().write(lock, begun));
+            thread.setDaemon(true);
+            thread.start();
+            begun.acquireUninterruptibly();
+        }
+
+        private void write(String lock, Semaphore begun) {
+            try {
+                request(lock).acquire();
+            } catch (Dlock.DlockException | InterruptedException thrown) {
+                throw new IllegalStateException(thrown);
+            }
+            begin();
+            begun.release();
+            never.acquireUninterruptibly();
+        }
+
+        @Override
+        protected void implCloseChannel() {
+            System.out.println("stuck");
+            never.acquireUninterruptibly();
+        }
     }
 
     /** The thread that has acquired the lock goes on with another task, which no loss may interrupt. */
