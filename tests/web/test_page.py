@@ -60,6 +60,17 @@ def test_it_tells_for_whom_dlock_web_holds_locks():
 
 
 @needs_browser
+def test_it_names_the_user_of_a_lock_over_http_once():
+    def change(web):
+        web.locks = [hold("shop", holder="nightly", user="uid:1000@web1.1a2b3c4d")]
+        web.locks[0]["for"] = {"name": "uid:1000", "id": "uid:1000@web1"}
+        web.users = {"uid:1000@web1": "ann"}
+
+    with opened(change) as (_, page):
+        page.wait_for("#locks", "ann@web1\nnightly")
+
+
+@needs_browser
 def test_changes_are_told_as_they_happen_and_can_be_paused():
     with opened() as (web, page):
         page.wait_for("#changes", "Nothing has changed")
