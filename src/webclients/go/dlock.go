@@ -74,7 +74,7 @@ const (
 // Each open request needs a connection. dlock-web lets a user have 1,280, and 1,000 of them may wait.
 const (
 	mostAsks        = 32
-	mostPolls       = 2
+	mostPolls       = 1
 	mostReleases    = 64
 	mostRenewals    = 64
 	mostWaits       = 832

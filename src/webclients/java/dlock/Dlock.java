@@ -95,7 +95,7 @@ public final class Dlock {
 
     // Each open request needs a connection. dlock-web lets a user have 1,280, and 1,000 of them may wait.
     private static final int MOST_ASKS = 32;
-    private static final int MOST_POLLS = 2;
+    private static final int MOST_POLLS = 1;
     private static final int MOST_RELEASES = 64;
     private static final int MOST_RENEWALS = 64;
     private static final int MOST_WAITS = 832;
