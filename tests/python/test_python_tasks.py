@@ -177,4 +177,6 @@ def test_a_task_passes_from_dlock_web_to_its_user_but_to_nobody_else_unnoticed()
         assert run_as(users["shop"], "of-root") == ["permission False"]
         problems = json.loads(tool(cluster, "--json", "status", "--problems")[1])["problems"]
         assert [each["subject"] for each in problems if each["kind"] == "job-other-user"] == ["shared"], problems
-        assert tool(cluster, "job", "remove", "upgraded", user=users["shop"])[0] == 0 and "upgraded" not in jobs(cluster)
+        # The user of an application often cannot write a home.
+        removed = tool(cluster, "job", "remove", "upgraded", user=users["shop"], HOME="/nonexistent", XDG_STATE_HOME="/nonexistent")
+        assert removed[0] == 0 and "upgraded" not in jobs(cluster), removed
