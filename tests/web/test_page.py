@@ -118,7 +118,7 @@ def test_the_keyboard_is_enough():
 @needs_browser
 def test_of_very_many_locks_the_page_has_a_few():
     with opened(lambda web: setattr(web, "locks", Many(200000))) as (web, page):
-        page.wait_for("#page", "Page 1, 200,000 locks in all")
+        page.wait_for("#page", "Page 1, 200,000 holders in all")
         assert page.text("#held") == "25 shown"
         first = rows(page)
         page.tab_to("Next")

@@ -128,7 +128,7 @@ function showLocks() {
     by('pages').hidden = isFirst && !locks.next;
     by('previous').ariaDisabled = String(isFirst);
     by('next').ariaDisabled = String(!locks.next);
-    show(by('page'), `Page ${before.length + 1}${locks.search || !cluster ? '' : `, ${plural(cluster.locks, 'lock')} in all, counting any hidden ones`}`);
+    show(by('page'), `Page ${before.length + 1}${locks.search || !cluster ? '' : `, ${plural(cluster.locks, 'holder')} in all, counting any hidden ones`}`);
 }
 
 /** @type {(place: string) => void} */
