@@ -4,7 +4,7 @@
 # And some libraries are used in one place only.
 set -eu
 build=${BUILD:-build}
-allowed='__assert_fail abort free bcmp memcmp memcpy memmove memset snprintf __snprintf_chk strcmp strlen strncmp strcpy strcspn strspn
+allowed='__assert_fail abort free bcmp memcmp memmem memcpy memmove memset snprintf __snprintf_chk strcmp strlen strncmp strcpy strcspn strspn
 __memcpy_chk __memmove_chk __memset_chk __strcpy_chk __stack_chk_fail qsort bsearch _GLOBAL_OFFSET_TABLE_
 client_id_is_transient client_id_matches'
 failed=0
@@ -49,8 +49,8 @@ alarm hold locks service top watch
 lease
 host
 .'
-# The list of commands, tool_request(), and the fork into the cgroup of a run.
-upwards='^(command.o [a-z_]+_command|tool.o waiting_ask|lease/spawn.o cgroup_fork)$'
+# The list of commands, tool_request(), the fork into the cgroup of a run, and the jobs that follow a removed service.
+upwards='^(command.o [a-z_]+_command|tool.o waiting_ask|lease/spawn.o cgroup_fork|service/remove.o with_warn_of_jobs)$'
 objects=$(cd src/dlockctl && find . -name '*.c' | sed 's,^\./,,; s,c$,o,')
 symbols=$(cd "$build/obj/dlockctl" && nm -A -g -P $objects)
 echo "$symbols" | LAYERS=$layers awk -v upwards="$upwards" '
@@ -115,7 +115,7 @@ hold_unit.h dlock-hold@[^ ]|"/run/dlock-hold["/]
 hold_record.c [+](by-command|no-daemon)
 mark.h "/run/dlock-check|("|%s)[.](state|tried)"
 mark.c ("|\\n)(down|part)\\n"
-event_detail.c "with ?"|", stopped"
+event_detail.c "with "|", stopped"
 status_line.c joining a cluster|"(leader|follower|learner), |", (term|commit|leader) [^a-z]
 END
 for file in $(grep -rl '#include "format/' src/base); do

@@ -15,7 +15,7 @@
 #include "format/job_unit.h"
 #include "shell.h"
 #include "variables.h"
-#include "dlockctl/run/with.h"
+#include "dlockctl/jobs/with.h"
 
 #define BLANKS " \t"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"

@@ -15,7 +15,7 @@
 #pragma once
 
 #include "at_due.h"
-#include "with.h"
+#include "tie.h"
 
 /* A start passes through these states in this order. */
 enum at_state {

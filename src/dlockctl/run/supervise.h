@@ -16,7 +16,7 @@
 #pragma once
 
 #include "parent_link.h"
-#include "with.h"
+#include "tie.h"
 
 /* supervise_run() borrows all of this. */
 struct supervision_setup {

@@ -2,7 +2,7 @@
  * have ended (SAFETY.md L48).
  *
  * A backup that lost its disk would see an empty directory, and might still succeed. Each mount of the group is ordered
- * before this unit, so systemd unmounts it only after this command. A run stops by itself (dlockctl/run/with.h). This
+ * before this unit, so systemd unmounts it only after this command. A run stops by itself (dlockctl/run/tie.h). This
  * command kills only one that has not, or all of them if the lease is about to end. */
 #pragma once
 

@@ -11,7 +11,7 @@
 #include "dlockctl/jobs/hosts.h"
 #include "dlockctl/jobs/units.h"
 #include "dlockctl/lease/times.h"
-#include "dlockctl/run/with.h"
+#include "dlockctl/jobs/with.h"
 
 #define DUE_TIMES_SHOWN 3
 

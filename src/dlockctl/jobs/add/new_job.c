@@ -10,7 +10,7 @@
 #include "dlockctl/jobs/schedule.h"
 #include "dlockctl/jobs/units.h"
 #include "dlockctl/jobs/variables_owner.h"
-#include "dlockctl/run/with.h"
+#include "dlockctl/jobs/with.h"
 #include "dlockctl/suggest.h"
 #include "typed_command.h"
 #include "dlockctl/retype.h"

@@ -1,70 +1,15 @@
-#include "with.h"
+#include "tie.h"
 
 #include <fcntl.h>
 
 #include "base/os/clock.h"
 #include "base/text.h"
 #include "dlockctl/host/marks.h"
-#include "dlockctl/jobs/hosts.h"
 #include "dlockctl/service/files.h"
 #include "service/runs_file.h"
 
 /* The pause between two looks while a start waits for a check. */
 #define CHECK_LOOK_MS 20
-
-const char *with_parse(const char *text)
-{
-        struct setup setup;
-
-        return setup_derive_names(&setup, text) ? setup.name : NULL;
-}
-
-const char *with_check_length(const struct calendar *schedule, const char *service)
-{
-        char text[JOB_HOST_TEXT_BYTES];
-
-        if (job_host_format(schedule->text, service, text))
-                return NULL;
-        return phrase("the schedule and --with are too long: expected up to %d bytes together", DLOCK_SCHEDULE_MAX);
-}
-
-void with_warn_if_missing(const char *service)
-{
-        if (service && !drop_in_exists(phrase(HOLD_UNIT_PREFIX "%s.service", service)))
-                tool_warn("warning: this host has no service %s, so the job does not run here; see dlockctl service",
-                          service);
-}
-
-static bool is_gate_open(const char *service)
-{
-        PHRASE_SCOPE;
-
-        return access(phrase(GROUP_GATE, service), F_OK) == 0;
-}
-
-bool with_is_running(const char *service)
-{
-        PHRASE_SCOPE;
-        struct service_state state;
-        struct setup setup;
-
-        if (!is_gate_open(service) || !setup_derive_names(&setup, service))
-                return false;
-        setup_read_state(&setup, &state);
-        return state.phase == SERVICE_RUNNING;
-}
-
-/* In a named table, the newest file decides, and a host with another one skips the job. */
-const char *with_find_service(struct dlock *dlock, const struct job *job, const char *own_option, bool is_in_table)
-{
-        if (own_option)
-                return own_option;
-        if (is_in_table || !job_hosts_find_service(job, /* except_host= */ ""))
-                return NULL;
-        return job_hosts_find_service(job, hosts_own_name(dlock, job));
-}
-
-/* --- the tie --- */
 
 void tie_choose_service(struct tie *tie, const struct start *start, const struct job *job)
 {
@@ -125,7 +70,7 @@ struct step tie_begin(struct tie *tie, const struct start *start, uint64_t until
 
 bool tie_has_service_left(const struct tie *tie)
 {
-        return tie->is_tied && (!is_gate_open(tie->service) || runs_file_get_checked_ms(tie->runs_fd) == 0);
+        return tie->is_tied && (!with_is_gate_open(tie->service) || runs_file_get_checked_ms(tie->runs_fd) == 0);
 }
 
 void tie_end(struct tie *tie, const struct run_plan *plan)

@@ -1,4 +1,4 @@
-/* with.h - a job with --with SERVICE runs only on the host that runs this service of "dlockctl service add".
+/* tie.h - binds one start of a job with --with SERVICE to that service.
  *
  * All is read from files of this host, so no request can delay a stop:
  *
@@ -9,24 +9,11 @@
  * A run needs all three to begin, and goes on while the gate and the runs file exist (SAFETY.md L45 to L48). */
 #pragma once
 
-#include "format/job_host.h"
+#include "dlockctl/jobs/with.h"
 #include "start.h"
 
-#define WITH_EXPECTED "the name of a service, such as postgresql"
 /* The pause between two looks at these files. */
 #define WITH_LOOK_MS 100
-
-/* Returns the name without ".service", as a phrase, or NULL if no service can have it. */
-const char *with_parse(const char *text);
-/* Returns a message if the cluster cannot record both for a host, or else NULL. service may be NULL. */
-const char *with_check_length(const struct calendar *schedule, const char *service);
-/* For "job add" and "job apply". service may be NULL. */
-void with_warn_if_missing(const char *service);
-/* Returns true if this host has the service, and it is "running". */
-bool with_is_running(const char *service);
-/* Returns the service that this host must follow, or NULL. If its job lacks the option, it adopts that of the other
- * hosts, because it would otherwise take their runs (SAFETY.md L49). */
-const char *with_find_service(struct dlock *dlock, const struct job *job, const char *own_option, bool is_in_table);
 
 /* What binds one start to its service. It begins as all zero. */
 struct tie {
