@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 
 #include "base/hash.h"
+#include "base/os/clock.h"
 #include "dlockctl/host/job_units.h"
 #include "dlockctl/jobs/env_file.h"
 #include "dlockctl/jobs/units.h"
@@ -86,4 +87,15 @@ void again_try_if_needed(const struct run_plan *plan, struct again_streams strea
                 unit_status_ask_for_restart();
         else
                 execute_again(plan, streams);
+}
+
+void again_catch_up(const struct run_plan *plan, uint64_t began_wall_ms)
+{
+        if (!plan->options->with || !plan->terms.waits_for_job || !unit_status_is_job())
+                return;
+
+        const int64_t next_due_s = calendar_next(&plan->schedule.calendar, (int64_t)(began_wall_ms / 1000));
+
+        if (1000 * (uint64_t)next_due_s <= clock_wall_ms())
+                unit_status_ask_for_restart();
 }

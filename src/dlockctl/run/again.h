@@ -22,3 +22,6 @@ struct again_streams again_keep_streams(const struct run_plan *plan);
 /* Call it after a run that has not succeeded. It starts again if this host must make the next try. Outside a unit, it
  * does not return then. */
 void again_try_if_needed(const struct run_plan *plan, struct again_streams streams);
+/* Call it after any run. If a start did not come from the job's timer, systemd drops the due times that pass meanwhile.
+ * With --with, no other host can run them, so this one starts again. */
+void again_catch_up(const struct run_plan *plan, uint64_t began_wall_ms);

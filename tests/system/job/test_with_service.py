@@ -3,7 +3,7 @@ import json
 import time
 
 import layer
-from dlock import BUILD, debs, wait_for_voters
+from dlock import BUILD, debs, one_host, wait_for_voters
 from lab import wait_until
 from layer import POSTGRESQL
 from services import CLUSTER, POSTGRES, WITH_WEB, listed, problems, service_hosts, wait_for_problem, wait_for_state
@@ -288,3 +288,22 @@ def test_a_job_follows_a_service_that_1_10_has_set_up(labs) -> None:
 
 
 test_a_job_follows_a_service_that_1_10_has_set_up.takes_long = True
+
+
+def test_a_due_time_that_passes_during_a_late_run_gets_its_own_run(labs) -> None:
+    """The start that has waited for the service is repeated by systemd, and not by the job's timer."""
+    host = one_host(labs)
+    host.write("/etc/systemd/system/app.service", "[Service]\nExecStart=sleep infinity\n")
+    host.run("dlockctl service add app && dlockctl service stop app", bound=240)
+    host.run("dlockctl job add dump '* * * * *' --with app -- 'touch /run/begun; until test -e /run/end; do sleep 1; done'")
+    wait_until(lambda: host.ok("pgrep -f '^dlockctl run --at: dump waits' && journalctl -u dlock-job-dump | grep 'trying again'"),
+               "a start that waits")
+    host.run("dlockctl service start app", bound=240)
+    wait_until(lambda: host.ok("test -e /run/begun"), "the late run")
+    due_ms = wait_for_second(2) - 60_000
+    host.run("touch /run/end")
+    wait_until(lambda: any(run.get("due_wall_ms") == due_ms and run["result"] == "ok" for run in runs(host)),
+               "a run for the due time that has passed")
+
+
+test_a_due_time_that_passes_during_a_late_run_gets_its_own_run.takes_long = True
