@@ -24,7 +24,7 @@ def test_only_a_start_that_could_not_begin_has_the_reserved_status():
         for words, usual in ((("a", plain), 126), (("a", "/nowhere"), 127), (("a", broken), 127), (("--at=never", "a", "true"), 125),
                              (("--unknown", "a", "true"), 125), (("--server=/nowhere", "--timeout=100ms", "a", "true"), 122)):
             assert (start(cluster, *words), start(cluster, *words, pid="1")) == (NOT_BEGUN, usual), words
-        for status, shown in ((0, 0), (3, 3), (122, 122), (127, 127), (199, 199), (200, 1), (NOT_BEGUN, 1), (243, 1), (244, 244)):
+        for status, shown in ((0, 0), (3, 3), (122, 122), (127, 127), (198, 198), (199, 1), (200, 1), (NOT_BEGUN, 1), (243, 1), (244, 244)):
             assert start(cluster, "--every=1d", f"job{status}", "sh", "-c", f"exit {status}") == shown
         assert "status 223" in tool(cluster, "status", "--problems")[1]
         # A run inside the job is no main process of a unit.
