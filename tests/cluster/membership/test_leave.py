@@ -63,7 +63,7 @@ def test_hosts_leave_or_are_removed_by_their_names():
         assert "host3 is follower-2" in first.tool("invite", "host3").stderr
         assert "host3 is follower-2" in first.tool("remove", "host3").stderr
         assert hosts_of_job(first) == ["host1"]
-        assert "dlockctl job run" in first.tool("jobs", "backup").stdout
+        assert "dlockctl reset-period" in first.tool("jobs", "backup").stdout
         first.tool("job", "forget", "backup", "host1")
         assert "No host has it" in first.tool("jobs", "backup").stdout
 
