@@ -64,7 +64,7 @@ void lock_period_give_back(struct lock_table *table, const struct lock_name *nam
 static bool silences_alarm(const struct lock_table *table, const struct period_record *period,
                            const struct lock_job *job, const struct principal *by)
 {
-        /* Whoever resets a task cannot start it afterwards, so the alarm must tell if no replica does. */
+        /* An operator can reset a task, but cannot start it. So the alarm must still tell if no replica runs it. */
         if (table->level >= LEVEL_TASKS && lock_job_is_task(job))
                 return false;
         if (lock_job_is_scheduled(&job->state))

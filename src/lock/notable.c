@@ -49,7 +49,7 @@ static bool is_certain(const struct lock_table *table, const struct lock_record 
         return strncmp(hold->name, RULE_STOPPED, strlen(RULE_STOPPED)) == 0 || has_waiters(table, hold);
 }
 
-/* Tokens rise with each grant. Of two holds with one token, the earlier name stays ahead. */
+/* Tokens rise with each grant. If two holds have the same token, the earlier name comes first. */
 static void rank_by_age(struct picks *picks, const struct lock_record *hold)
 {
         size_t at = picks->oldest_count;

@@ -15,7 +15,7 @@
 /* The pause between two looks at these files. */
 #define WITH_LOOK_MS 100
 
-/* What binds one start to its service. It begins as all zero. */
+/* A tie binds one start to its service. Initialize it with zeros. */
 struct tie {
         char service[JOB_HOST_TEXT_BYTES]; /* "": the job follows none */
         bool is_tied;

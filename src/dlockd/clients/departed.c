@@ -116,7 +116,7 @@ static struct look *forget(struct look *look)
         return NULL;
 }
 
-/* What dlock-web has asked for counts for another user, but the client id is its own (SAFETY.md G8). */
+/* A lock over HTTP counts for the user who has asked, but its client id belongs to dlock-web (SAFETY.md G8). */
 static bool owns_client(const struct look *look, const struct lock_table *table, const struct client_id *client)
 {
         struct lock_client_view view;
