@@ -41,6 +41,9 @@ def schema_names(api, prefix, schema, seen=()):
     for key, member in schema.get("properties", {}).items():
         yield f"{prefix}.{key}"
         yield from schema_names(api, f"{prefix}.{key}", member, seen)
+    for word in schema.get("enum", []):
+        if word is not None:
+            yield f"{prefix}={word}"
     if "items" in schema:
         yield from schema_names(api, f"{prefix}[]", schema["items"], seen)
     for key in "oneOf", "anyOf", "allOf":
@@ -51,7 +54,9 @@ def schema_names(api, prefix, schema, seen=()):
 def operation_names(api, prefix, operation):
     yield prefix
     for parameter in operation.get("parameters", []):
-        yield f"{prefix} ?{parameter.get('name', parameter.get('$ref'))}"
+        name = f"{prefix} ?{parameter.get('name', parameter.get('$ref'))}"
+        yield name
+        yield from schema_names(api, name, parameter.get("schema", {}))
     for part, message in {"body": operation.get("requestBody", {}), **operation.get("responses", {})}.items():
         for content in message.get("content", {}).values():
             yield from schema_names(api, f"{prefix} {part}", content.get("schema", {}))
@@ -69,9 +74,12 @@ def test_released_http_paths_and_fields_exist():
 def test_released_json_fields_and_metrics_exist():
     with Cluster(followers=0, settings=STEADY) as cluster, serving.Web(cluster) as web:
         for command, status in (("run --every 1d j -- true", 0), ("run --at @yearly k -- false", 1), ("allow --yes r/ root", 0), ("lock a", 0),
-                                ("run --also b c -- true", 0)):
+                                ("run --also b c -- true", 0), ("run --at @yearly --try --with app w -- true", 0)):
             done = tool(cluster, *command.split())
             assert done[0] == status, (command, done)
+        token = web.take("t", every_ms=3600000)
+        assert web.ask("POST", "/v1/locks/t", {"token": token, "every_ms": 3600000}).status == 204
+        assert web.ask("DELETE", f"/v1/locks/t?token={token}&result=ok").status == 204
         found = []
         for prefix in {name.split(".")[0] for name in read_names("names.txt", "json ")}:
             for line in tool(cluster, "--json", *prefix.split()[1:])[1].splitlines():
@@ -83,11 +91,16 @@ def test_released_json_fields_and_metrics_exist():
 
 def test_released_python_names_exist():
     check_names(programs.run_alone("""
+        import inspect
+
         import dlock
         for name in dlock.__all__:
             print(f"python {name}")
             for member in dir(getattr(dlock, name)):
                 print(f"python {name}.{member}")
+            if name.islower():
+                for parameter in inspect.signature(getattr(dlock, name)).parameters:
+                    print(f"python {name}({parameter})")
     """), "names.txt", "python ")
 
 
