@@ -25,6 +25,7 @@ TYPED = {
     "add": ADD,
     "apply": f"dlockctl job apply --user www-data - <<'END'\n{PLAIN}END",
     "table": f"dlockctl job apply --table shop --user www-data - <<'END'\n{TABLE}END",
+    "with": "dlockctl job add dump '0 3 * * *' --with app -- /bin/sh -c 'echo dumped >/var/tmp/dump'",
     "service": """dlockctl service add app --address 10.77.0.100 --check 'test ! -e /run/ill -a "100%" = 100%'""",
 }
 

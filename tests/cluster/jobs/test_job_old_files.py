@@ -3,8 +3,10 @@ import installed
 from days import Days
 from job_hosts import Host
 from kinds import needs_root
+from nodes import DLOCKCTL
 
 UNITS = "/etc/systemd/system/"
+KINDS = "add", "apply", "table", "with"
 
 
 def plant(host, sample):
@@ -29,9 +31,26 @@ def texts_of(host):
     return {name: host.read(name) for name in host.files()}
 
 
+def as_from_package(days, file):
+    """The dlockctl of the package has another path, and needs no option to find its node."""
+    text = file.read_text().replace(str(DLOCKCTL), "/usr/bin/dlockctl").replace(f' --server "{days.leader.address}"', "")
+    return installed.File(file.stat().st_mode & 0o777, text)
+
+
+@needs_root
+def test_the_newest_sample_of_each_kind_has_the_files_of_today():
+    for kind in KINDS:
+        with Days("Etc/UTC") as days:
+            host = Host(days)
+            done(host, installed.TYPED[kind])
+            written = {UNITS + file.name: as_from_package(days, file) for file in host.units.glob("dlock-*")}
+            newest = installed.samples(kind)[-1]
+            assert written == {path: file for path, file in newest.files.items() if file.mode is not None}, f"{kind} needs a new sample"
+
+
 @needs_root
 def test_a_job_of_each_release_is_exported_and_applied_like_one_of_today():
-    for sample in installed.samples("add", "apply", "table"):
+    for sample in installed.samples(*KINDS):
         with Days("Etc/UTC") as days:
             old, new = Host(days, "old"), Host(days, "new")
             plant(old, sample)
@@ -44,7 +63,7 @@ def test_a_job_of_each_release_is_exported_and_applied_like_one_of_today():
 
 @needs_root
 def test_the_command_that_installed_a_job_brings_it_up_to_date():
-    for sample in installed.samples("add", "apply", "table"):
+    for sample in installed.samples(*KINDS):
         with Days("Etc/UTC") as days:
             old, new = Host(days, "old"), Host(days, "new")
             plant(old, sample)
@@ -55,7 +74,7 @@ def test_the_command_that_installed_a_job_brings_it_up_to_date():
 
 @needs_root
 def test_an_upgrade_makes_the_command_of_each_release_private():
-    for sample in installed.samples("add", "apply", "table"):
+    for sample in installed.samples(*KINDS):
         with Days("Etc/UTC") as days:
             old, new = Host(days, "old"), Host(days, "new")
             plant(old, sample)

@@ -16,7 +16,7 @@ APP = Service("app", mount="/srv/app")
 SLEEPS = "[Service]\nExecStart=sleep infinity\n"
 # The name of each job, and what its command writes into a file.
 JOBS = {"add": ("backup", "/var/tmp/backup", "secret 100% a\b"), "apply": ("tidy-up/cache", "/var/tmp/tidy-up", "/srv/a b 100%"),
-        "table": ("shop::send-mail/now", "/var/tmp/send-mail", "/srv/c d 100%")}
+        "table": ("shop::send-mail/now", "/var/tmp/send-mail", "/srv/c d 100%"), "with": ("dump", "/var/tmp/dump", "dumped")}
 
 
 def plant(host, sample):
@@ -26,6 +26,13 @@ def plant(host, sample):
         else:
             host.write(path, file.text, file.mode)
     host.run("systemctl daemon-reload")
+
+
+def install_job(host, sample):
+    # This gives the cluster its record of the job. Only the files are then replaced.
+    host.run(installed.TYPED[sample.kind])
+    host.run(f"find {UNITS} -maxdepth 1 -name 'dlock-job-*' -type f -delete")
+    plant(host, sample)
 
 
 def upgrade_from(host, version):
@@ -53,22 +60,37 @@ def fail_with_status_203(host, unit):
 def test_the_jobs_of_each_release_run_after_an_upgrade(labs):
     host = one_host(labs)
     for sample in installed.samples("add", "apply", "table"):
-        # This gives the cluster its record of the job. Only the files are then replaced.
-        host.run(installed.TYPED[sample.kind])
-        host.run(f"find {UNITS} -maxdepth 1 -name 'dlock-job-*' -type f -delete")
-        plant(host, sample)
-        if sample.kind == "add":
+        # The package settles the status of a unit only for a version before 1.5.0.
+        has_unclear_status = sample.kind == "add" and sample.version in ("1.2.0", "1.3.0")
+        install_job(host, sample)
+        if has_unclear_status:
             fail_with_status_203(host, "dlock-job-backup.service")
         upgrade_from(host, sample.version)
 
-        if sample.kind == "add":
+        if has_unclear_status:
             wait_until(lambda: host.unit("dlock-job-backup.service", "ExecMainStatus") == "0" and not host.is_active("dlock-job-backup"),
                        "another start to replace the status")
+        if sample.kind == "add":
             assert "secret" not in host.out(f"cat {UNITS}/dlock-job-*", user="nobody", check=False), sample.version
         assert output_of_run(host, sample.kind) == JOBS[sample.kind][2], sample
         if sample.kind == "apply":
             host.run(f"rm {UNITS}/dlock-job-tidy-up*.env")
             assert output_of_run(host, sample.kind) == "", f"a job of {sample.version} has run without its variables"
+
+
+def test_the_job_of_each_release_follows_its_service_after_an_upgrade(labs):
+    host = one_host(labs)
+    write_units([host], app=SLEEPS)
+    host.run("dlockctl service add app", bound=180)
+    for sample in installed.samples("with"):
+        install_job(host, sample)
+        upgrade_from(host, sample.version)
+
+        # The upgrade has restarted the supervisor, and the job cannot run before that has seen the service.
+        wait_until(lambda: output_of_run(host, "with") == JOBS["with"][2], "the job to run beside its service")
+        host.run("dlockctl service stop app", bound=180)
+        assert output_of_run(host, "with") == "", f"a job of {sample.version} has run without its service"
+        host.run("dlockctl service start app", bound=180)
 
 
 @contextlib.contextmanager
@@ -123,6 +145,8 @@ def test_the_service_of_each_release_gets_the_files_of_today(labs):
     with host_with_app(labs) as host:
         host.run(installed.TYPED["service"], bound=180)
         today = setup_of(host)
+        drop_ins = {path: file.text for path, file in later[-1].files.items() if file.mode is not None}
+        assert {path: host.read(path) for path in host.out(f"ls {UNITS}/*/dlock.conf").split()} == drop_ins, "services need a new sample"
         upgrade_a_stopped_service_of_1_1(host, first)
         assert setup_of(host) == today
         for sample in later:
