@@ -22,6 +22,8 @@
 #define HANG_MS 200
 /* Each user can take the lock, so nobody may hold a move up for longer. */
 #define GIVE_UP_MS (KILL_MS + 5000)
+/* When the lease ends, another host soon mounts the disks. So from that news on, the kills get only this time. */
+#define HURRY_MS 500
 
 /* The process of "dlockctl run" whose command is being killed. */
 struct late_run {
@@ -58,6 +60,7 @@ void runs_see_off(const char *service)
         const uint64_t began_ms = clock_monotonic_ms();
         _cleanup_close_ int fd = runs_file_open(AT_FDCWD, path);
         struct late_run late = { 0 };
+        uint64_t hurried_at_ms = 0;
         pid_t pid;
 
         service_stop_catch_hurry();
@@ -73,6 +76,12 @@ void runs_see_off(const char *service)
                 }
                 if (is_late && pid > 1)
                         kill_run(service, fd, pid, &late);
+                if (hurried_at_ms == 0 && service_stop_must_hurry())
+                        hurried_at_ms = clock_monotonic_ms();
+                if (hurried_at_ms != 0 && clock_monotonic_ms() >= hurried_at_ms + HURRY_MS) {
+                        diag_warning("the lease of %s ends, so its disks no longer wait for the runs of jobs", service);
+                        return;
+                }
                 (void)poll(NULL, 0, RETRY_MS);
         }
 }

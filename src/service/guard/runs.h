@@ -6,5 +6,6 @@
  * command kills only one that has not, or all of them if the lease is about to end. */
 #pragma once
 
-/* Returns when no run of this service is left, or a few seconds after the last of them got SIGKILL. */
+/* Returns when no run of this service is left, or a few seconds after they got SIGKILL. If the lease is about to end,
+ * it returns within half a second, because any user can pretend to be a run that cannot be killed. */
 void runs_see_off(const char *service);

@@ -18,6 +18,7 @@ from runs import LOST, USAGE, Run, below, is_alive, one_line
 
 AT_WORK, WANTS_CHECK = 0, 1
 AGAIN = 199
+HURRY = signal.SIGURG
 WITH = ("--with", "db")
 # It prints its process, and ends at SIGTERM with the status 0.
 LASTS = ("sh", "-c", "trap 'exit 0' TERM; echo $$; while :; do sleep 0.05; done")
@@ -182,6 +183,21 @@ def test_the_disk_waits_for_a_run_that_ignores_sigterm_or_whose_dlockctl_hangs()
                 assert start.finish()[0] == LOST
             assert site.results()[-1] == ("web1", "stopped")
             site.ctl("reset-period", "backup")
+
+
+@needs_root
+def test_no_user_keeps_the_disk_mounted_when_the_lease_ends() -> None:
+    with ServiceSite(1) as site:
+        (host,) = site.hosts
+        host.take_service(passes_checks=False)
+        with open(host.runs, "rb") as file:
+            # The kernel names no process for this kind of lock, so nobody can be killed.
+            fcntl.fcntl(file, fcntl.F_OFD_SETLK, struct.pack("hhqqi", fcntl.F_RDLCK, 0, AT_WORK, 1, 0))
+            with host.see_runs_off() as unit:
+                wait_until(lambda: not host.runs.exists(), "the stop has begun")
+                unit.send_signal(HURRY)
+                error = unit.communicate(timeout=PATIENCE)[1]
+        assert unit.returncode == 0 and b"the lease of db ends" in error, error
 
 
 @needs_root
