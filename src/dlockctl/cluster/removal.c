@@ -19,11 +19,11 @@ static struct outlook find_outlook(const struct members *members, const struct m
                         continue;
                 if (other->voter) {
                         outlook.voters++;
-                        if (other->linked)
+                        if (member_answers(other))
                                 outlook.connected_voters++;
                         if (!other->witness)
                                 has_full_voter = true;
-                } else if (other->linked && !other->link.guest) {
+                } else if (member_answers(other) && !other->link.guest) {
                         outlook.has_successor = true;
                 }
         }

@@ -12,9 +12,9 @@
 /* The cluster as it would be without the node. */
 struct outlook {
         int voters;
-        int connected_voters;
-        int spare;          /* how many voters may fail, or -1 if the cluster cannot work */
-        bool has_successor; /* a connected learner can get a vote */
+        int connected_voters; /* without the silent ones */
+        int spare;            /* how many voters may fail, or -1 if the cluster cannot work */
+        bool has_successor;   /* a connected learner can get a vote */
 };
 
 /* What is known before the removal. The pointers lead into the list of members. */

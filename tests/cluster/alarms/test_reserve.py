@@ -8,7 +8,7 @@ from hosts import Hosts
 from kinds import needs_root, takes_long
 from machines import Machines
 from network import CUT, address
-from nodes import STEADY, Cluster, wait_until
+from nodes import STEADY, Cluster, go_on, pause, wait_until
 from sites import keep_status
 
 
@@ -37,6 +37,19 @@ def test_remove_tells_once_what_may_still_fail():
         out, error = remove("follower-2")
         assert "warning: without follower-2, 2 of 2 voters are connected, and none may fail" in error, error
         assert out.startswith("follower-2 is removed") and "may fail" not in out, out
+
+
+@takes_long
+def test_remove_does_not_count_a_silent_voter_as_connected():
+    with Cluster() as cluster:
+        def ask(*arguments):
+            return tool(cluster, *arguments, server=cluster.leader.address)[1]
+        frozen, removed = cluster.followers
+        pause([frozen])
+        wait_until(lambda: "is silent" in ask("status"), "the leader misses its follower")
+        out = ask("remove", "--dry-run", removed.name)
+        go_on([frozen])
+        assert "1 of 2 voters is connected, and the cluster cannot work" in out, out
 
 
 @needs_root
