@@ -174,6 +174,18 @@ TEST(a_state_is_cut_between_characters_and_keeps_its_phase)
         ck_assert_int_eq(read.phase, SERVICE_UNKNOWN);
 }
 
+TEST(a_long_unit_is_named_whole_as_the_reason_of_a_wait)
+{
+        static const char fsck[] =
+                "systemd-fsck@dev-disk-by\\x2duuid-0a1b2c3d\\x2d0a1b\\x2d2c3d\\x2d4e5f\\x2d0a1b2c3d4e5f.service";
+        struct service_state state = { .phase = SERVICE_STARTING, .addresses = "192.168.100.200" }, read;
+        char text[SERVICE_STATE_BYTES];
+
+        service_state_await(&state, fsck);
+        service_state_parse(service_state_format(&state, text), &read);
+        ck_assert_str_eq(read.reason, state.reason);
+}
+
 static const char *format_addresses(const char *list, char text[SERVICE_ADDRESSES_BYTES])
 {
         struct floating all[FLOATING_MAX];
