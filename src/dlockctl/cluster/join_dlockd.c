@@ -16,8 +16,6 @@
 #include "dlockctl/host/program.h"
 #include "format/lineage.h"
 
-/* dlockd exits with this if it does not know an option. */
-
 /* The words that dlockd/join/member_query.c prints. */
 static const char *const standing_words[] = {
         [STANDING_MEMBER] = "member",

@@ -1,6 +1,6 @@
 /* tie.h - binds one start of a job with --with SERVICE to that service.
  *
- * All is read from files of this host, so no request can delay a stop:
+ * The start reads only files of this host, so no request can delay a stop:
  *
  *   the gate        exists while this host has the service's lock, also during a restart of the service
  *   the state       the supervisor writes "running" there while all units run, and the check passes

@@ -1,5 +1,4 @@
-/* variables_command.h - takes the command of a job from the variables in which systemd passes it (jobs/command_file.h).
- */
+/* variables_command.h - takes the command of a job from its variables (jobs/command_file.h). */
 #pragma once
 
 #include "dlockctl/options.h"

@@ -20,7 +20,7 @@ enum search_result {
         SEARCH_NEEDS_NAME, /* ask for it with DLOCK_OP_USER_NAME, call search_remember_name(), and try again */
 };
 
-/* Ignores the case of letters, in all scripts. Each text has "". */
+/* Ignores the case of letters, in all alphabets. An empty "wanted" is found in each text. */
 bool search_text(const char *text, const char *wanted);
 /* Sets *ret_user only with SEARCH_NEEDS_NAME. */
 enum search_result search_row(const struct dlock_row *row, const char *wanted, struct search_user *ret_user);

@@ -152,7 +152,6 @@ static struct job_command make_direct_command(const struct typed_command *typed,
         tool_require(job_command_check_access(typed->user, program));
         return (struct job_command){
                 .program = program,
-                .typed_program = typed->words[0],
                 .arguments = &typed->words[1],
         };
 }
