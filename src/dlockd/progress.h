@@ -3,8 +3,8 @@
  *
  * A node whose disk hangs still answers heartbeats, so that leases survive. The leader then hears from a majority, but
  * may be unable to commit anything. So each node measures how long its own writes take, and tells the members if they
- * hang. An idle voter writes one page now and then, to test its disk. That report may not arrive.
- * So each node also watches for the symptom: it knows of new entries, but applies none of them.
+ * hang. An idle voter writes one page now and then, to test its disk. The news of a hung disk may not arrive, so each
+ * node also watches for the symptom: it knows of new entries, but applies none of them.
  *
  * The result is for people and monitors, and for the survey before a restore or a recovery (survey.h). No decision
  * about a lock or a leader depends on it. */

@@ -44,8 +44,8 @@ static struct new_run describe_run(const struct lock_table *table, const struct 
         if (period && period->job)
                 run.is_retry = lock_job_is_repeated(table, period, job, run.hold, begin, table->last_cluster_ms);
 
-        /* Any user can make the cluster expect a success, but only the owner or root can take that away. Older nodes
-         * never do so, and all nodes must apply the same. */
+        /* Any user can make the cluster expect a success, but only the owner or root can take that away. An entry of
+         * a lower level never does (SAFETY.md M8). */
         if (table->level >= LEVEL_DUE)
                 run.replaces_settings = lock_job_may_change(table, period, job, &run.hold->account->principal);
 

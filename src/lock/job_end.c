@@ -68,8 +68,8 @@ static void record_holder_state(const struct lock_table *table, struct lock_run 
 static void end_run(struct lock_table *table, struct period_record *period, struct lock_job *job, struct lock_run *run,
                     const struct lock_record *hold, uint16_t result)
 {
-        /* A result may have flags with details, such as RUN_SIGNALED. Older nodes do not know such a result. All nodes
-         * must record the same, so below LEVEL_RUN_DETAILS it is unknown to this node too. */
+        /* A result may have flags with details, such as RUN_SIGNALED. In an entry of a lower level, such a result
+         * counts as unknown (SAFETY.md M8). */
         const uint16_t end = table->level >= LEVEL_RUN_DETAILS ? run_without_details(result) : result;
         const bool has_succeeded = end == RUN_EXITED; /* the exit status is 0 */
 

@@ -91,7 +91,7 @@ void lock_period_reset(struct lock_table *table, const struct lock_name *name, u
                 return;
         }
 
-        /* Allow the extra run, unless some nodes are too old to store that. */
+        /* An entry of a lower level allows no extra run (SAFETY.md M8). */
         if (table->level >= LEVEL_DUE)
                 lock_job_allow_repeat(&job, period);
 

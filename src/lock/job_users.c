@@ -56,7 +56,7 @@ static bool belongs_to_ordinary_user(const struct lock_job *job)
 bool lock_job_repeats_for_other_user(const struct lock_table *table, const struct lock_job *job,
                                      const struct principal *by)
 {
-        /* Until all nodes are upgraded to this level, some cannot store that a run was for another user. */
+        /* Entries of a lower level never record that a run was for another user (SAFETY.md M8). */
         if (table->level < LEVEL_JOB_HOSTS)
                 return false;
         return job->state.may_repeat && lock_job_is_user(by, PRINCIPAL_ROOT) && belongs_to_ordinary_user(job);

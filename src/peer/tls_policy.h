@@ -6,8 +6,8 @@
  * - A link within this host is plain, because the kernel says who is at the other end. hub->encrypts_all turns that
  *   exception off.
  * - A link to a member whose key is known begins with TLS. The first message, the "hello", waits for the right key.
- * - Any other link is plain, so that a program without TLS is seen. If the other end refuses that, it is dialled with
- * TLS.
+ * - Any other link is plain, so that a program without TLS can be told that it is too old. If the other end refuses a
+ *   plain link, it is dialled with TLS.
  *
  * A plain link may have come up before the member's key was known. It is then "exposed", and is replaced.
  *

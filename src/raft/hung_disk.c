@@ -36,7 +36,8 @@ static bool does_member_need_disk(const struct raft *raft)
 }
 
 /* This node cannot store a vote, so the others must be a majority by themselves. If they are not, for example because
- * their disks hang too, a transfer would leave no leader. This one can at least renew leases. */
+ * their disks hang too, a transfer would leave no leader. This one at least renews leases, until it has reached
+ * LIMIT_UNWRITTEN. */
 static bool can_others_elect(const struct raft *raft)
 {
         size_t count = 0;

@@ -1,7 +1,7 @@
 /* lease_hints.h - lets a follower tell how much of a lease is left.
  *
- * A renewal is no entry of the log, so only the leader knows when a lease ends. A consistent read of a lock goes to the
- * leader anyway. The follower sends the sessions of the holders ahead of it, and the leader replies at once:
+ * Most renewals are not in the log, so only the leader knows when a lease ends. A consistent read of a lock goes to the
+ * leader anyway. The follower sends the sessions of the holders just before it, and the leader replies at once:
  *
  *     follower                         leader
  *     NODE_LEASES {7}           ->

@@ -18,6 +18,6 @@ struct roll_call {
 /* Returns true if a renewal of this session may be confirmed only after an entry (SAFETY.md T2). Its question must then
  * wait FOR_ENTRY. */
 bool renewal_needs_entry(const struct replica *replica, uint64_t session);
-/* Appends the renewals that wait FOR_ENTRY, and then the roll call if it is wanted. While a silent session
- * runs out, it also appends entries that only store the time. */
+/* Appends the renewals that wait FOR_ENTRY, and then the roll call if it is wanted. While some inherited session has
+ * had no renewal, it also appends entries that only store the time. */
 void renewals_turn(struct replica *replica);
