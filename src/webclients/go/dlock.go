@@ -73,9 +73,9 @@ const (
 
 // Each open request needs a connection. dlock-web lets a user have 1,280, and 1,000 of them may wait.
 const (
-	mostAsks        = 32
+	mostAsks        = 96
 	mostPolls       = 1
-	mostReleases    = 64
+	mostReleases    = 128
 	mostRenewals    = 64
 	mostWaits       = 832
 	mostSpareWaits  = 64

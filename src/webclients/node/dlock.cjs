@@ -35,9 +35,9 @@ const LONGEST_TIMER_MS = 2 ** 31 - 1; // a longer one would fire at once
 const LONGEST_ANSWER = 8 << 20; // a lock with 1,000 holders and 1,000 waiters
 
 // Each open request needs a connection. dlock-web lets a user have 1,280, and 1,000 of them may wait.
-const MOST_ASKS = 32;
+const MOST_ASKS = 96;
 const MOST_POLLS = 1;
-const MOST_RELEASES = 64;
+const MOST_RELEASES = 128;
 const MOST_RENEWALS = 64;
 const MOST_WAITS = 832;
 const MOST_SPARE_WAITS = 64;

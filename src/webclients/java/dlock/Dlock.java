@@ -94,9 +94,9 @@ public final class Dlock {
     private static final int LONGEST_ANSWER = 8 << 20; // a lock with 1,000 holders and 1,000 waiters
 
     // Each open request needs a connection. dlock-web lets a user have 1,280, and 1,000 of them may wait.
-    private static final int MOST_ASKS = 32;
+    private static final int MOST_ASKS = 96;
     private static final int MOST_POLLS = 1;
-    private static final int MOST_RELEASES = 64;
+    private static final int MOST_RELEASES = 128;
     private static final int MOST_RENEWALS = 64;
     private static final int MOST_WAITS = 832;
     private static final int MOST_SPARE_WAITS = 64;
