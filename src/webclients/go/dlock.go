@@ -572,12 +572,22 @@ func (l lane) enter(ctx context.Context, endAt moment) bool {
 
 func (l lane) leave() { <-l }
 
-type fields = map[string]any
+// A body leaves out its fields that are nil.
+type body struct {
+	Holder      any `json:"holder,omitempty"`
+	WaitMs      any `json:"wait_ms,omitempty"`
+	TTLMs       any `json:"ttl_ms,omitempty"`
+	LockDelayMs any `json:"lock_delay_ms,omitempty"`
+	EveryMs     any `json:"every_ms,omitempty"`
+	Slots       any `json:"slots,omitempty"`
+	Note        any `json:"note,omitempty"`
+	Token       any `json:"token,omitempty"`
+}
 
 type request struct {
 	method string
 	query  string
-	body   fields
+	body   *body
 }
 
 // An endpoint is the address of one lock at dlock-web.
@@ -834,25 +844,25 @@ func (a *acquisition) put(ctx context.Context, wait time.Duration, endAt moment)
 
 func (a *acquisition) describe(wait time.Duration) request {
 	options := a.options
-	body := fields{"holder": a.holder, "wait_ms": wait.Milliseconds()}
+	fields := &body{Holder: a.holder, WaitMs: wait.Milliseconds()}
 	if options.TTL != 0 {
-		body["ttl_ms"] = options.TTL.Milliseconds()
+		fields.TTLMs = options.TTL.Milliseconds()
 	}
 	if options.LockDelay != 0 {
-		body["lock_delay_ms"] = options.LockDelay.Milliseconds()
+		fields.LockDelayMs = options.LockDelay.Milliseconds()
 	}
 	if options.Every != 0 {
-		body["every_ms"] = options.Every.Milliseconds()
+		fields.EveryMs = options.Every.Milliseconds()
 	}
 	if options.Shared {
-		body["slots"] = "shared"
+		fields.Slots = "shared"
 	} else if options.Slots != 0 {
-		body["slots"] = options.Slots
+		fields.Slots = options.Slots
 	}
 	if options.Note != "" {
-		body["note"] = options.Note
+		fields.Note = options.Note
 	}
-	return request{http.MethodPut, "", body}
+	return request{http.MethodPut, "", fields}
 }
 
 // withdraw ends a wait that was cancelled. Its grant may have been on the way, and nobody would release that.
@@ -937,7 +947,7 @@ func (l *lease) check() *Error {
 	return l.loss.Load()
 }
 
-func (l *lease) renewal() request { return request{http.MethodPost, "", fields{"token": l.token}} }
+func (l *lease) renewal() request { return request{http.MethodPost, "", &body{Token: l.token}} }
 
 // start returns nil if the work may begin.
 func (l *lease) start(ctx context.Context) error {
@@ -955,7 +965,7 @@ func (l *lease) start(ctx context.Context) error {
 
 	// Only this request uses up the period, so a grant that nobody gets costs no run.
 	if l.every != 0 {
-		begin := request{http.MethodPost, "", fields{"token": l.token, "every_ms": l.every.Milliseconds()}}
+		begin := request{http.MethodPost, "", &body{Token: l.token, EveryMs: l.every.Milliseconds()}}
 		if result := l.lock.ask(ctx, client.releases, begin, patience, patience/3); result.status != http.StatusNoContent {
 			return l.explainFailedStart(ctx, result)
 		}
