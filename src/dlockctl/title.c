@@ -17,6 +17,8 @@ void title_init(char **argv)
         /* These two variables of libc point into the first argument. */
         program_invocation_name = phrase("%s", program_invocation_name);
         program_invocation_short_name = phrase("%s", program_invocation_short_name);
+        /* If dlockctl has executed itself again, the kernel has named it "exe". */
+        (void)prctl(PR_SET_NAME, program_invocation_short_name, 0, 0, 0);
 
         size_t count = 0;
 

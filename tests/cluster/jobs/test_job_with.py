@@ -205,9 +205,9 @@ def test_the_host_of_the_service_makes_all_three_tries() -> None:
     with ServiceSite(1) as site:
         (host,) = site.hosts
         host.take_service()
-        # A command that SIGTERM has ended is repeated without a pause.
-        with host.start(*WITH, "--until-success", command=("sh", "-c", "echo try; exit 143")) as start:
-            assert start.finish()[:2] == (143, "try\n" * 3)
+        # A command that SIGTERM has ended is repeated without a pause. It prints the name of the process above its guardian.
+        with host.start(*WITH, "--until-success", command=("sh", "-c", "cat /proc/$(ps -o ppid= $PPID | xargs)/comm; exit 143")) as start:
+            assert start.finish()[:2] == (143, "dlockctl\n" * 3)
         site.go_to("01-02 02:30")
         with host.start(*WITH, "--until-success", command=("false",), as_unit=True) as start:
             assert start.finish()[0] == AGAIN
