@@ -123,8 +123,9 @@ static int collect_audit(const struct page *page, uint64_t until)
         return rc == SQLITE_OK ? collect(page, STATEMENT_AUDIT_HISTORY, MIN(end, until)) : rc;
 }
 
-/* As collect, but it reads only the parts of the log that may name the lock. */
-static int collect_named(const struct page *page, const struct row_bounds *bounds, uint64_t until)
+/* As collect, but it reads only the parts of the log that may have what the search wants. */
+static int collect_indexed(const struct page *page, enum statement which, struct log_search search,
+                           const struct row_bounds *bounds, uint64_t until)
 {
         struct database *database = &page->store->history_database;
         struct name_index *index = &page->store->name_index;
@@ -135,23 +136,25 @@ static int collect_named(const struct page *page, const struct row_bounds *bound
                 const struct log_range rest = { .after = *looked_until, .until = until };
                 struct log_range part;
 
-                rc = name_index_find(index, database, page->job->lock, rest, &part);
+                rc = name_index_find(index, database, search, rest, &part);
                 if (rc != SQLITE_OK)
                         return rc;
                 *looked_until = part.after;
-                rc = collect(page, STATEMENT_LOG_HISTORY, part.until);
+                rc = collect(page, which, part.until);
         }
         return rc;
 }
 
 static int collect_log(const struct page *page, const struct row_bounds *bounds, uint64_t until)
 {
+        const struct read_job *job = page->job;
+        const enum statement which = job->exact ? STATEMENT_GRANTED_HISTORY : STATEMENT_LOG_HISTORY;
         /* An exact history also has the entries that granted the lock without naming it. */
-        if (page->job->exact)
-                return collect(page, STATEMENT_GRANTED_HISTORY, until);
-        if (page->job->lock)
-                return collect_named(page, bounds, until);
-        return collect(page, STATEMENT_LOG_HISTORY, until);
+        const struct log_search search = { .lock = job->exact ? NULL : job->lock, .since_wall_ms = job->since_wall_ms };
+
+        if (!search.lock && search.since_wall_ms == 0)
+                return collect(page, which, until);
+        return collect_indexed(page, which, search, bounds, until);
 }
 
 static int read_history(struct store *store, const struct read_job *job, struct event *event,

@@ -15,6 +15,7 @@
 
 struct name_block {
         uint64_t number;
+        uint64_t latest_wall_ms;
         uint32_t *mentions; /* sorted, so those of one name are together, in the order of the log */
         size_t count, capacity;
 };
@@ -68,8 +69,12 @@ static int read_block(struct database *database, uint64_t number, struct name_bl
         int rc;
 
         block->number = number;
-        while ((rc = database_step(database, statement)) == SQLITE_ROW)
+        while ((rc = database_step(database, statement)) == SQLITE_ROW) {
+                const uint64_t wall_ms = column_u64(statement, 2);
+
                 add_mentions(block, column_u64(statement, 0), column_text(statement, 1));
+                block->latest_wall_ms = MAX(block->latest_wall_ms, wall_ms);
+        }
         if (rc != SQLITE_DONE)
                 return rc;
         if (block->count > 0)
@@ -94,7 +99,7 @@ static size_t count_mentions_below(const struct name_block *block, uint64_t limi
 }
 
 /* Returns the range from the first to the last entry of the block that has a name with this hash. It may be empty. */
-static struct log_range find_in_block(const struct name_block *block, uint32_t hash)
+static struct log_range find_name(const struct name_block *block, uint32_t hash)
 {
         const uint64_t after = get_block_range(block->number).after;
         const size_t begin = count_mentions_below(block, hash);
@@ -104,6 +109,15 @@ static struct log_range find_in_block(const struct name_block *block, uint32_t h
                 return (struct log_range){ .after = after, .until = after };
         return (struct log_range){ .after = after + (block->mentions[begin] & PLACE_MASK),
                                    .until = after + (block->mentions[end - 1] & PLACE_MASK) + 1 };
+}
+
+static struct log_range find_in_block(const struct name_block *block, struct log_search search)
+{
+        const struct log_range whole = get_block_range(block->number);
+
+        if (block->latest_wall_ms < search.since_wall_ms)
+                return (struct log_range){ .after = whole.after, .until = whole.after };
+        return search.lock ? find_name(block, hash_name(search.lock, strlen(search.lock))) : whole;
 }
 
 /* --- all blocks --- */
@@ -159,8 +173,8 @@ int name_index_follow_log(struct name_index *index, struct database *database, c
         return SQLITE_OK;
 }
 
-/* Returns the part of one block that may have a name with this hash. */
-static int narrow_block(struct name_index *index, struct database *database, uint64_t number, uint32_t hash,
+/* Returns the part of one block that may have a wanted entry. */
+static int narrow_block(struct name_index *index, struct database *database, uint64_t number, struct log_search search,
                         struct log_range *ret_part)
 {
         struct name_block **block = &index->blocks[number % NAME_INDEX_BLOCKS];
@@ -175,18 +189,16 @@ static int narrow_block(struct name_index *index, struct database *database, uin
                 if (!*block)
                         return rc;
         }
-        *ret_part = find_in_block(*block, hash);
+        *ret_part = find_in_block(*block, search);
         return SQLITE_OK;
 }
 
-int name_index_find(struct name_index *index, struct database *database, const char *lock, struct log_range range,
-                    struct log_range *ret_part)
+int name_index_find(struct name_index *index, struct database *database, struct log_search search,
+                    struct log_range range, struct log_range *ret_part)
 {
-        const uint32_t hash = hash_name(lock, strlen(lock));
-
         for (uint64_t number = range.after / BLOCK_ENTRIES; get_block_range(number).after < range.until; number++) {
                 struct log_range part = { 0 };
-                const int rc = narrow_block(index, database, number, hash, &part);
+                const int rc = narrow_block(index, database, number, search, &part);
 
                 if (rc != SQLITE_OK)
                         return rc;

@@ -1,10 +1,11 @@
-/* The store: a search of the log for one lock finds all its entries, and skips the others (SAFETY.md O30). */
+/* The store: a search of the log for a lock or a time finds its entries, and skips the others (SAFETY.md O30, O31). */
 #include <sqlite3.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "store/history.h"
 #include "unit/store_kit.h"
 
 #define SERVICES 40U
@@ -85,7 +86,68 @@ TEST(all_searches_together_read_each_row_once)
         store_close(store);
 }
 
+/* The entries of append_others are older. */
+#define NEW_WALL_MS UINT64_C(1800000000000)
+
+static void append_new(struct store *store, uint64_t term, uint64_t index)
+{
+        struct raft_entry *entry = entry_new(index, term, LOCK_CHANGE_PREEMPT, "new", "c", 1);
+        const struct raft_entry *one = entry;
+
+        entry->wall_ms = NEW_WALL_MS;
+        (void)store_write(store, &(struct store_batch){ .entries = &one, .entry_count = 1 });
+        free(entry);
+}
+
+/* Reads one page into "seen", and returns the rows that this has visited. */
+static unsigned search_since(struct store *store, uint64_t since_wall_ms)
+{
+        rows_visited = 0;
+        store_read_exact_history(store, 1, /* lock= */ NULL, /* after= */ 0, /* applied= */ UINT32_MAX, since_wall_ms,
+                                 LIMIT_PAGE_ROWS);
+        wait_for(store, &seen, &seen.histories, seen.histories + 1);
+        ck_assert(!seen.more);
+        return rows_visited;
+}
+
+TEST(a_repeated_search_for_a_time_skips_the_old_entries_on_both_sides_of_a_new_one)
+{
+        struct store *store = open_store();
+
+        ck_assert_int_eq(sqlite3_auto_extension((void (*)(void))count_rows_of_reader), SQLITE_OK);
+        append_others(store, 1, 9999);
+        append_new(store, 1, 10000);
+        append_others(store, 10001, 20000);
+        const unsigned first = search_since(store, NEW_WALL_MS), repeated = search_since(store, NEW_WALL_MS);
+
+        ck_assert_uint_eq(seen.count, 1);
+        ck_assert_uint_eq(seen.indices[0], 10000);
+        ck_assert_uint_lt(repeated, first / 10);
+        (void)search_since(store, NEW_WALL_MS + 1);
+        ck_assert_uint_eq(seen.count, 0);
+        sqlite3_reset_auto_extension();
+        store_close(store);
+}
+
 /* --- what a search finds --- */
+
+TEST(a_search_for_a_time_finds_a_new_entry_that_has_replaced_an_old_one)
+{
+        struct store *store = open_store();
+
+        append_others(store, 1, 1000);
+        (void)search_since(store, NEW_WALL_MS);
+        ck_assert_uint_eq(seen.count, 0);
+
+        (void)store_write(store, &(struct store_batch){ .truncate_from = 300 });
+        append_new(store, 2, 300);
+        (void)append(store, 2, 301, 1000, NULL);
+        ck_assert_int_eq(store_flush(store), 0);
+        (void)search_since(store, NEW_WALL_MS);
+        ck_assert_uint_eq(seen.count, 1);
+        ck_assert_uint_eq(seen.indices[0], 300);
+        store_close(store);
+}
 
 /* Bit 0 of the position says that the entry names the lock "a", and bit 1 that it names "b". */
 static const char *const lock_columns[] = { "ab", "a", "b", "b\nc\na", NULL, "c\na\nd", "bb\nb", "a\nb" };
