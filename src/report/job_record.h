@@ -15,3 +15,5 @@
 /* Reads the first job of *text, and moves *text behind it. Returns false if there is no job, or it is malformed.
  * *job may have been overwritten even then. */
 bool job_record_read(const char **text, struct job *job);
+/* The same, but it only counts the runs, which takes far less time. So job->runs is all zero. */
+bool job_record_skim(const char **text, struct job *job);

@@ -95,16 +95,27 @@ static bool is_task(const struct job *job)
         return false;
 }
 
+bool job_is_late(const struct job *job)
+{
+        const bool has_deadline = job->late_age_ms != 0;
+
+        return has_deadline && job->age_ms >= job->late_age_ms;
+}
+
+bool job_is_hidden(const struct job *job)
+{
+        return job->removed || is_only_alarm_test(job);
+}
+
 void job_judge(struct job *job)
 {
         /* This comes first, because the functions below read it. */
         job->due.is_running = job->runs[0].result == JOB_RUNS;
 
-        const bool has_deadline = job->late_age_ms != 0;
-        job->late = has_deadline && job->age_ms >= job->late_age_ms;
+        job->late = job_is_late(job);
         job->late_reason = job->late ? find_late_reason(job) : JOB_WELL;
         job->condition = find_condition(job, job->late_reason);
-        job->is_hidden = job->removed || is_only_alarm_test(job);
+        job->is_hidden = job_is_hidden(job);
         job->is_task = is_task(job);
         job->usual_ms = find_median_ms(job);
 

@@ -29,6 +29,11 @@
  *     05:00   its run has failed   true    JOB_FAILING   JOB_FAILING */
 void job_judge(struct job *job);
 
+/* These return what job_judge sets as late and is_hidden. They do not read job->runs, so they also work after
+ * job_record_skim. */
+bool job_is_late(const struct job *job);
+bool job_is_hidden(const struct job *job);
+
 /* Returns true if a person has ended the job's trouble, as by a reset or a pause, and no run has succeeded since. */
 bool job_was_dismissed(const struct job *job);
 /* For a job without a problem: returns true if it has succeeded, and was not just removed or reset. */

@@ -55,14 +55,14 @@ static void put_json(struct bytes *out, struct json_object *object)
         (void)json_object_put(object);
 }
 
-static bool is_counted(const struct query *query, const struct job *job)
+static bool is_counted(const struct query *query, const struct job_outline *job)
 {
         if (job->is_hidden)
                 return false;
         return query->wants_internal || !rule_is_reserved(job->name);
 }
 
-static bool is_listed(const struct query *query, const struct job *job)
+static bool is_listed(const struct query *query, const struct job_outline *job)
 {
         if (query->only_late && !job->late)
                 return false;
@@ -87,11 +87,6 @@ static struct json_object *describe_job(const struct job *job, const struct quer
 
 static void add_to_page(struct bytes *out, struct page *page, const struct job *job, const struct query *query)
 {
-        if (page->size == query->limit) {
-                page->has_more = true;
-                return;
-        }
-
         if (page->size > 0)
                 line_put(out, ",");
         put_json(out, describe_job(job, query));
@@ -107,21 +102,28 @@ static long find_utc_offset_min(void)
         return now.tm_gmtoff / 60;
 }
 
-static void put_page(struct bytes *out, const char *text, const struct query *query)
+static void put_page(struct bytes *out, const struct job_list *list, const struct query *query)
 {
         struct page page = { 0 };
         uint64_t count = 0, late_count = 0;
         struct job job;
 
         line_put(out, "{\"jobs\":[");
-        while (jobs_next(&text, &job)) {
-                if (!is_counted(query, &job))
+        for (size_t i = 0; i < list->count; i++) {
+                const struct job_outline *outline = &list->all[i];
+
+                if (!is_counted(query, outline))
                         continue;
 
                 count++;
-                if (job.late)
+                if (outline->late)
                         late_count++;
-                if (is_listed(query, &job))
+                if (!is_listed(query, outline))
+                        continue;
+
+                if (page.size == query->limit)
+                        page.has_more = true;
+                else if (job_list_read(list, outline, &job))
                         add_to_page(out, &page, &job, query);
         }
 
@@ -132,7 +134,7 @@ static void put_page(struct bytes *out, const char *text, const struct query *qu
         line_printf(out, ",\"count\":%" PRIu64 ",\"late_count\":%" PRIu64 "}\n", count, late_count);
 }
 
-static void answer_list(struct server_request *request, const char *text)
+static void answer_list(struct server_request *request, const struct job_list *list)
 {
         _cleanup_(bytes_done) struct bytes out = { 0 };
         struct query query;
@@ -140,7 +142,7 @@ static void answer_list(struct server_request *request, const char *text)
         /* jobs_list() has checked the query. Reading it again saves keeping it. */
         (void)read_query(request, &query);
         tzset(); /* the words have local times, and the host may have got another zone since our start */
-        put_page(&out, text, &query);
+        put_page(&out, list, &query);
         server_answer(request, 200, "application/json", out.data, out.size);
 }
 
@@ -154,10 +156,15 @@ static void on_list(const struct cluster_view *view, void *context)
 
 static void on_list_of_one(const struct dlock_answer *answer, void *context)
 {
-        if (answer->outcome == DLOCK_YES || answer->outcome == DLOCK_NO)
-                answer_list(context, answer->data ? answer->data : "");
-        else
+        _cleanup_(job_list_done) struct job_list list = { 0 };
+
+        if (answer->outcome != DLOCK_YES && answer->outcome != DLOCK_NO) {
                 outcome_answer(context, answer);
+                return;
+        }
+
+        (void)job_list_add_page(&list, answer->data ? answer->data : "");
+        answer_list(context, &list);
 }
 
 void jobs_list(struct server_request *request)
@@ -229,29 +236,32 @@ static void add_samples(struct samples *samples, const struct job *job)
 /* If there are too many jobs, they get their metrics in this order. */
 enum rank { IS_LATE, CAN_BECOME_LATE, IS_NEVER_LATE };
 
-static enum rank rank_of(const struct job *job)
+static enum rank rank_of(const struct job_outline *job)
 {
         if (job->late)
                 return IS_LATE;
         return job->late_age_ms != 0 ? CAN_BECOME_LATE : IS_NEVER_LATE;
 }
 
-static void add_jobs_of_rank(struct samples *samples, const char *text, enum rank rank)
+static void add_jobs_of_rank(struct samples *samples, const struct job_list *list, enum rank rank)
 {
         struct job job;
 
-        while (!samples->has_overflowed && jobs_next(&text, &job))
-                if (rank_of(&job) == rank && !job.is_hidden)
+        for (size_t i = 0; i < list->count && !samples->has_overflowed; i++) {
+                const struct job_outline *outline = &list->all[i];
+
+                if (rank_of(outline) == rank && !outline->is_hidden && job_list_read(list, outline, &job))
                         add_samples(samples, &job);
+        }
 }
 
-void jobs_put_metrics(struct bytes *out, const char *text, bool is_whole)
+void jobs_put_metrics(struct bytes *out, const struct job_list *list, bool is_whole)
 {
         struct samples samples = { 0 };
 
-        add_jobs_of_rank(&samples, text, IS_LATE);
-        add_jobs_of_rank(&samples, text, CAN_BECOME_LATE);
-        add_jobs_of_rank(&samples, text, IS_NEVER_LATE);
+        add_jobs_of_rank(&samples, list, IS_LATE);
+        add_jobs_of_rank(&samples, list, CAN_BECOME_LATE);
+        add_jobs_of_rank(&samples, list, IS_NEVER_LATE);
 
         /* Each of these frees its buffer. */
         merge_put_metric(out, "dlock_job_late",

@@ -5,6 +5,7 @@
 
 struct cluster_look;
 struct cluster_subscription;
+struct job_list;
 
 /* VIEW_SERVICES_QUICKLY reads one page of locks, and then only the locks with waiters. */
 enum view_kind { VIEW_NODES, VIEW_JOBS, VIEW_PROBLEMS, VIEW_SERVICES, VIEW_SERVICES_QUICKLY, VIEW_KINDS };
@@ -14,7 +15,7 @@ struct cluster_view {
         const struct dlock_answer *status; /* NODES, at most a second old: look at its outcome first */
         const struct members *members;     /* NODES: &members_none if the node did not give its status */
         const struct dlock_answer *last;   /* all other kinds: the answer that ended the reading */
-        const char *jobs;                  /* for jobs_next; empty unless last is a yes */
+        const struct job_list *jobs;       /* empty unless last is a yes */
         const struct problems *problems;
         const struct services *services; /* NULL: the reading failed */
 };

@@ -4,11 +4,10 @@
  *
  *     has_request = fetch_begin(&fetch, kind, reader, &request);
  *     while (has_request)
- *             has_request = fetch_take(&fetch, the answer to the request, &request);
- *     fetch_finish(&fetch); */
+ *             has_request = fetch_take(&fetch, the answer to the request, &request); */
 #pragma once
 
-#include "base/bytes.h"
+#include "report/job_list.h"
 #include "web/cluster/cluster.h"
 
 /* A zeroed fetch is empty. It owns what it has collected, and uses only the fields of its kind. */
@@ -20,8 +19,7 @@ struct fetch {
         struct dlock_answer *status;
         struct members *members;
 
-        struct bytes jobs;
-        char last_job[DLOCK_NAME_MAX + 1];
+        struct job_list jobs;
 
         struct problems *problems;
         struct services *services; /* NULL after a failure */
@@ -34,9 +32,6 @@ extern const struct dlock_answer fetch_not_sent;
  * fetch has ended, whether it has succeeded or not. fetch_begin() drops the previous list. */
 bool fetch_begin(struct fetch *fetch, enum view_kind kind, struct dlock *reader, struct dlock_request *request);
 bool fetch_take(struct fetch *fetch, const struct dlock_answer *answer, struct dlock_request *request);
-
-/* Call this once when the fetch has ended. */
-void fetch_finish(struct fetch *fetch);
 
 /* The result points into the fetch. last_answer has ended the fetch, and tells the readers why a list is missing. */
 struct cluster_view fetch_get_result(const struct fetch *fetch, const struct dlock_answer *last_answer);

@@ -101,8 +101,6 @@ static int start_fetch(struct view *view)
 
 static void end_fetch(struct view *view, const struct dlock_answer *last_answer)
 {
-        fetch_finish(&view->fetch);
-
         if (has_cache(view)) {
                 view->fresh_until_ms = clock_monotonic_ms() + WEB_VIEW_MS;
                 deliver(view, last_answer);
