@@ -1,6 +1,7 @@
 """New projects in Go, Java and Node.js follow dlock-clients(7), with the packages of dlock and Debian's compilers."""
 import contextlib
 import json
+import pathlib
 import sys
 
 import layer
@@ -22,6 +23,13 @@ LANGUAGES = {
 LEAD_SECONDS = 3
 
 
+def compile_library_of_go(builder: Host, other: Host) -> None:
+    """Debian 13 has only its source. Without this, each program would compile it again, beside all the others."""
+    builder.run("cd /home/ann && GOTMPDIR=/home/ann go build encoding/json net/http regexp && tar -cf cache.tar .cache", user="ann", bound=300)
+    other.write("/home/ann/cache.tar", pathlib.Path(f"/proc/{builder.leader}/root/home/ann/cache.tar").read_bytes(), mode=0o644)
+    other.run("cd /home/ann && tar -xf cache.tar", user="ann")
+
+
 def begin_project(host: Host, heading: str) -> str:
     """Returns the command that runs it. Its work is longer than in the guide, and each language has its own lock."""
     project, home = new_project(heading, work_seconds=3600), f"/home/ann/in-{heading.lower()}"
@@ -41,6 +49,7 @@ def test_two_copies_of_a_new_project_exclude_each_other_through_a_cut(labs: Labs
     lab, (_, b, c) = three_hosts(labs, packages=debs(names=[*PACKAGES, "dlock-web"]))
     for host in b, c:
         host.run("useradd -m ann && systemctl enable --now dlock-web.socket")
+    compile_library_of_go(b, c)
     assert "working with token" in b.out("node /usr/share/doc/dlockctl/examples/lock.mjs /run/dlock-web/http.sock", user="ann")
     commands = {(host, heading): begin_project(host, heading) for host in (b, c) for heading in LANGUAGES}
 
@@ -95,6 +104,7 @@ def test_tasks_and_leaders_of_an_ordinary_user_under_a_rule_outlast_a_cut_and_a_
 
     lab, (a, b, c) = three_hosts(labs, packages=debs(names=[*PACKAGES, "dlock-web"]))
     lab.each(lambda host: host.run("useradd -m -u 4321 ann && systemctl enable --now dlock-web.socket"))
+    compile_library_of_go(b, c)
     a.run("dlockctl allow shop/ ann")
     a.write("/etc/dlock/alarm.d/note", '#!/bin/sh\necho "$DLOCK_TEXT" | logger -t told\n', mode=0o755)
 
