@@ -151,7 +151,7 @@ def test_ci_installs_what_the_readme_installs():
 def test_the_measurements_support_what_the_readme_says_of_speed():
     claim = "faster than ZooKeeper and etcd at each load, also in the 99th percentile, and more than twice as fast with 64 clients"
     assert claim in (ROOT / "README.md").read_text(encoding="utf-8")
-    page = (ROOT / "tests/bench/README.md").read_text(encoding="utf-8")
+    page = (ROOT / "tests/bench/README.md").read_text(encoding="utf-8").split("\n## dlock and its peers\n")[1].split("\n## ")[0]
     ratios = {line.split("|")[1].strip(): min(map(float, found[1:3]))
               for line in page.splitlines()
               if len(found := re.findall(r"\(([\d.]+)\) \|", line)) == 4}
