@@ -86,6 +86,11 @@ class Turn(NamedTuple):
             self.type_in(f"dlockctl join {self.host.address} {self.type_in('dlockctl invite --quiet').strip()} --yes", host)
             self.type_in(START_GATEWAYS, host)
 
+    def rescue(self, command):
+        """The new cluster makes up for no earlier due time, because the old one may have run it."""
+        self.type_in(f"dlockctl {command} {RESCUE}")
+        self.site.job_since = time.time()
+
     def cut_power(self, host):
         self.site.collect_runs()
         # A run that has just begun is lost.
@@ -237,7 +242,7 @@ def recover(turn):
     wait_until(lambda: not turn.host.ok("dlockctl status --check"), "the majority to be lost")
     turn.site.new_jobs.append(time.time())
     turn.site.alarm.doubt(turn.site.hosts)
-    turn.type_in(f"dlockctl recover {RESCUE}")
+    turn.rescue("recover")
 
 
 def restore(turn):
@@ -255,7 +260,7 @@ def restore(turn):
     site.new_jobs.append(time.time())
     site.alarm.doubt(site.hosts)
     turn.host.push(site.backup[1], BACKUP)
-    turn.type_in(f"dlockctl restore {BACKUP} {RESCUE}")
+    turn.rescue(f"restore {BACKUP}")
     turn.join(host for host in hosts if host is not turn.host)
 
 
