@@ -83,7 +83,12 @@ class Story:
 
     def check_all(self, page):
         for claim, check in self.checks.items():
-            wait_until(check, f"after {page}: {claim}", 180)
+            try:
+                wait_until(check, f"after {page}: {claim}", 180)
+            except AssertionError as error:
+                for host in self.hosts:
+                    error.add_note(f"{host.name}: {host.out('dlockctl status --problems', check=False)}")
+                raise
 
 
 def prepare(story):
@@ -228,6 +233,8 @@ def follow_rules(story):
 def follow_python(story):
     type_in(story.hosts[0], "apt-get install -y ./build/deb/python3-dlock_*.deb ./build/deb/libdlock0_*.deb")
     type_plain_examples(story.hosts[0], "dlock-python")
+    # No replica runs the task of the example any more, so the reader retires it, as dlock-jobs(7) says.
+    type_in(story.hosts[0], "dlockctl job remove shop/report")
 
 
 def follow_services(story):
