@@ -32,7 +32,7 @@ def take_picture(labs):
     web2.run("dlockctl job run report")
     web3.run("dlockctl lock --note 'until Friday' staging", user="alice")
     web1.run("dlockctl lock --note 'new index' db/orders")
-    with network_of(web1), Browser(height=934) as page:
+    with network_of(web1), Browser(height=846) as page:
         page.open("http://127.0.0.1:7480/")
         web2.start("dlockctl run --note 'release 4.2' deploy -- sleep 100", user="alice")
         page.wait_for("body", "release 4.2")
