@@ -14,6 +14,7 @@ s/^From here on, be root .* Then start/As root, start/
 s/ Copy the packages from .*/ Install the packages on each./
 /^\[The manual/,$d
 s/: see \[the [a-z]*\]([^)]*)//
+s/ \[The measurements\].*//
 s|\[CHANGELOG\](CHANGELOG)|`/usr/share/doc/dlock-server/NEWS.gz`|
 s/ like the others,/,/
 s/^## More$/## See also/
