@@ -10,7 +10,7 @@ from lab import wait_until
 from outages import addresses_of
 from services import apt_upgrade
 from shared_disk import cut_power, is_in_use
-from walk_model import MEMBER, NUMBERS, POWER, Model
+from walk_model import MEMBER, NUMBERS, POWER, Model, may_keep_service
 from walk_site import ADDRESSES, APP, CRASH, MOUNT, PACKAGES, RUNS, WORKER, WalkSite
 
 BACKUP = "/var/backups/dlock.db"
@@ -123,6 +123,9 @@ def prefer(turn):
 
 def move(turn):
     before = turn.site.processes()
+    # A drained host gets no service. But if it has kept this one, the move has nothing to do, and succeeds.
+    if may_keep_service(turn.before, turn.number) and turn.host in turn.site.where(APP):
+        turn = turn._replace(is_refused=False)
     turn.type_in("dlockctl service move app $(hostname)")
     if turn.site.processes() != before:
         turn.site.chosen = turn.site.processes()
