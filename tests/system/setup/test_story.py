@@ -54,6 +54,15 @@ def join_line(said):
     return re.search(r"^  (dlockctl join .*)", said, re.M)[1]
 
 
+def run_job(host, name):
+    """If the job has just become due, dlock refuses a second run. The reader then tries again."""
+    def has_run():
+        done = host.run(["sudo", "dlockctl", "job", "run", name], user="alice", check=False, bound=300)
+        assert done.returncode == 0 or "refused during a run" in done.stderr, done.stdout + done.stderr
+        return done.returncode == 0
+    wait_until(has_run, f"a run of {name}")
+
+
 def rows(host, command):
     return [json.loads(line) for line in host.out(f"dlockctl --json {command}", check=False).splitlines()]
 
@@ -167,7 +176,7 @@ def follow_jobs(story):
     for text in section("dlock-jobs-reference", "PREFER ONE HOST") + section("dlock-jobs-reference", "TWO SCHEDULES FOR ONE TASK"):
         story.on_each_host(text)
         for name in re.findall(r"job add (\w+)", text):
-            type_in(first, f"dlockctl job run {name}")
+            run_job(first, name)
             story.expect_job(name, story.hosts)
     story.on_each_host(section("dlock-jobs-reference", "PLAIN FILES")[0])
     story.on_each_host(section("dlock-jobs", "DEPLOY THE JOBS OF AN APPLICATION")[0])
@@ -175,7 +184,7 @@ def follow_jobs(story):
     type_in(last, *section("dlock-jobs", "Retire an application"))
     type_in(last, section("dlock-jobs", "DEPLOY THE JOBS OF AN APPLICATION")[0] + "dlockctl job resume shop::cleanup")
     for name in "dump", "index", "shop::cleanup":
-        type_in(first, f"dlockctl job run {name}")
+        run_job(first, name)
         story.expect_job(name, story.hosts)
     # The hosts have no cron. job/test_convert.py uses the real one.
     first.write("/usr/local/bin/crontab", "#!/bin/sh\necho @daily ls\n", 0o755)
@@ -188,7 +197,7 @@ def follow_jobs(story):
     (scheduler,) = section("dlock-jobs", "BACKGROUND TASKS")
     first.write("/usr/local/bin/php", "#!/bin/sh\n", 0o755)
     type_in(first, scheduler)
-    type_in(first, "dlockctl job run " + re.search(r"job add (\w+)", scheduler)[1])
+    run_job(first, re.search(r"job add (\w+)", scheduler)[1])
 
 
 def follow_alarms(story):
