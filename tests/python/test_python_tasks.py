@@ -125,6 +125,7 @@ def test_each_form_of_a_task_reports_how_it_has_ended():
         assert len(found) == 21 and all(runs == [name.partition("/")[2]] for name, runs in found.items()), found
 
 
+@needs_root
 def test_the_alarm_tells_of_an_exception_a_signal_a_crash_and_a_lost_lock():
     with Cluster(followers=0, settings=STEADY) as cluster:
         for name, number, status in (("terminated", signal.SIGTERM, 0), ("killed", signal.SIGKILL, -signal.SIGKILL)):

@@ -8,7 +8,7 @@ from builds import last_dlockd
 from commands import tool
 from exchanges import kind
 from job_runs import jobs
-from kinds import needs_history
+from kinds import needs_history, needs_root
 from nodes import DLOCKD, PATIENCE, STEADY, Cluster, ms, wait_until
 from runs import waiters
 from serving import Web
@@ -112,6 +112,7 @@ def follow(cluster, name, title):
     return out
 
 
+@needs_root
 def test_the_alarm_tells_of_a_failure_a_crash_and_a_task_that_nobody_runs():
     with Cluster(followers=0, settings=STEADY) as cluster, Web(cluster) as web:
         alarms = Alarms(cluster, SEND)
