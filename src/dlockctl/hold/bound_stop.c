@@ -11,7 +11,7 @@ static bool is_mount_or_swap(const char *name)
         return unit_is_kind(name, ".mount") || unit_is_kind(name, ".swap");
 }
 
-static bool is_address(const struct bound_unit *unit)
+bool bound_is_address(const struct bound_unit *unit)
 {
         return text_after(unit->name, "dlock-address@");
 }
@@ -56,7 +56,7 @@ const struct bound_unit *bound_first_alive(const struct bound *bound, bool looke
                         guard = unit;
                 else if (unit->stop_has_begun)
                         return unit;
-                else if (is_address(unit))
+                else if (bound_is_address(unit))
                         address = unit;
                 else if (!ordinary)
                         ordinary = unit;
@@ -94,7 +94,7 @@ static void end_unit_now(struct bound *bound, const struct bound_unit *unit)
                 processes_signal(unit->cgroup, DISK_UNIT_HURRY);
         if (!bound_may_kill(unit))
                 return;
-        if (!is_address(unit)) {
+        if (!bound_is_address(unit)) {
                 processes_kill(unit->cgroup);
         } else if (!bound->address_got_sigterm) {
                 /* SIGTERM lets dlock-address@ remove its addresses. After SIGKILL they would stay until their lifetime
@@ -115,7 +115,7 @@ void bound_kill_leftovers(const struct bound *bound)
         for (size_t i = 0; i < bound->list.count; i++) {
                 const struct bound_unit *unit = &bound->list.units[i];
 
-                if (!unit->active && bound_may_kill(unit) && !is_address(unit))
+                if (!unit->active && bound_may_kill(unit) && !bound_is_address(unit))
                         processes_kill(unit->cgroup);
         }
 }

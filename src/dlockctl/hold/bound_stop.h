@@ -16,6 +16,8 @@
 const struct bound_unit *bound_first_alive(const struct bound *bound, bool looked);
 /* Returns true for the guard, which stops when the disks of the service are free. */
 bool bound_is_disk(const struct bound_unit *unit);
+/* Returns true for dlock-address@. It is never killed, because it must delete its addresses. */
+bool bound_is_address(const struct bound_unit *unit);
 /* Returns true if the last look has found nothing left but stop commands that still run, or have failed. */
 bool bound_only_commands_left(const struct bound *bound);
 /* Returns false for a spared unit. */

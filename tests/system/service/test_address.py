@@ -115,3 +115,25 @@ def test_a_unit_that_fails_or_lacks_its_address_is_ill_without_a_command(labs):
     a.run("dlockctl drain; apt-get -q -y purge dlockctl")
     assert not a.out(f"find {UNITS} /run /etc/dlock -name dlock.conf -o -name dlock-check -o -name drained")
     a.run(["systemctl", "start", f"{name}.service"])
+
+
+def test_a_busy_host_gets_the_time_to_delete_the_address_before_it_releases_the_lock(labs):
+    a = one_host(labs)
+    unit = "dlock-address@app.service"
+    # On a busy host, systemd needs seconds to start a command in its sandbox.
+    slow = "[Service]\nExecStopPost=\nExecStopPost=sh -c 'sleep 3; exec /usr/libexec/dlock/dlock-address --delete $ADDRESS'\n"
+    a.write(f"{UNITS}/{unit}.d/slow.conf", slow)
+    a.write(f"{UNITS}/app.service", "[Service]\nExecStart=/bin/sleep infinity\nTimeoutStopSec=1\n")
+    a.run(f"dlockctl service add app --address {FOUR}")
+    wait_until(lambda: floating(a), "the address is there")
+    assert not [text for text in a.messages("dlock-hold@app.service") if "is killed" in text]
+
+    a.run("dlockctl service stop app")
+    assert not floating(a) and not a.journal(f"UNIT={unit}", "UNIT_RESULT=timeout")
+
+    # Now the main process cannot delete the address.
+    a.write(f"{UNITS}/{unit}.d/killed.conf", "[Service]\nKillSignal=SIGKILL\n")
+    a.run("systemctl daemon-reload && dlockctl service start app")
+    wait_until(lambda: floating(a), "the address is back")
+    a.run("dlockctl service stop app")
+    assert not floating(a)
