@@ -140,12 +140,15 @@ def start_service(turn):
 
 
 def remove_service(turn):
-    """The last host lets the service go on without a lock."""
+    """The last host lets the service go on without a lock. The operator stops that copy, so an absent host may have the lock again."""
     for host in turn.hosts(turn.before.with_service):
-        said = turn.type_in("dlockctl service remove app", host)
+        said = turn.type_in("dlockctl service remove app 2>&1", host)
     if "stays listed as stopped" in said and not turn.after.is_stopped:
         turn.type_in("dlockctl service start app | grep 'may run again'", host)
     turn.type_in(f"systemctl stop 'visitor-*' app {MOUNT}", host)
+    if "a rule keeps all hosts from taking its lock" in said:
+        assert turn.before.away, "the lock is closed although no member is away"
+        turn.type_in("dlockctl allow --remove app", host)
 
 
 def add_crashing(turn):
