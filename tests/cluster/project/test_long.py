@@ -124,7 +124,7 @@ def test_the_gate_upgrades_from_the_release_before_this_version():
         tree.write("build/system.sh", "echo $OLD_RELEASES $SYSTEM >> build/ran")
         for version, old in ("1.10.0", "released-1.9.0 test_hosts_of_1_9_"), ("1.11.0", "released-1.10.0 test_hosts_of_1_10_"):
             tree.write("Makefile", f"VERSION := {version}{MAKEFILE}")
-            assert tree.run("gate", STEPS="upgrade") == ["system", f"{old} no_page_breaks"]
+            assert tree.run("gate", STEPS="upgrade") == ["system", old]
 
 
 @takes_long
