@@ -19,15 +19,19 @@
 #include "base/text.h"
 
 #define CALLERS_MAX 32
-/* A full file becomes NAME.old, so a script that runs for years keeps its last 4,096 records at least. */
+/* A full file becomes NAME.old, so a script that runs for years keeps its last 2,048 requests at least. */
 #define FILE_BYTES_MAX 65536
 #define OLD ".old"
 /* Whether a process of another host or container still runs is not known here, so its file goes by its age. */
 #define FOREIGN_FILE_SECONDS (30 * 24 * 3600)
 
+/* No hold has these tokens. */
+#define REFUSAL 0
+#define REQUEST UINT64_MAX
+
 struct record {
         uint64_t key;   /* stands for the cluster, the client and the lock */
-        uint64_t token; /* 0: the lock was not granted */
+        uint64_t token; /* of a grant; or REFUSAL or REQUEST */
 };
 
 struct caller {
@@ -198,7 +202,7 @@ static void append_record(const char *path, struct record record)
                 (void)rename(path, phrase("%s" OLD, path));
 }
 
-void own_holds_remember(const struct tool *tool, const char *lock, uint64_t token)
+static void remember(const struct tool *tool, const char *lock, uint64_t token)
 {
         const struct callers callers = find_callers();
         const char *directory = choose_directory();
@@ -209,7 +213,8 @@ void own_holds_remember(const struct tool *tool, const char *lock, uint64_t toke
         (void)mkdir(directory, 0700);
         if (!is_own_directory(directory))
                 return;
-        delete_obsolete_files(directory);
+        if (token == REQUEST)
+                delete_obsolete_files(directory);
         for (size_t i = 1; i < callers.count; i++) {
                 const struct caller *caller = &callers.items[i];
                 const struct record record = { .key = make_key(tool, lock, caller->invocation), .token = token };
@@ -218,40 +223,69 @@ void own_holds_remember(const struct tool *tool, const char *lock, uint64_t toke
         }
 }
 
-/* What a process has to do with one hold. Each value says more than those before it. */
-enum claim { CLAIM_NEVER_ASKED, CLAIM_WAS_REFUSED, CLAIM_GOT_OTHER_HOLD, CLAIM_GOT_THIS_HOLD };
+void own_holds_remember_request(const struct tool *tool, const char *lock)
+{
+        /* The record needs the client id, which the library would load only with the request. */
+        if (!tool->client && !dlock_get_client(tool->dlock))
+                (void)dlock_set_client(tool->dlock, NULL);
+        remember(tool, lock, REQUEST);
+}
 
-static enum claim judge_record(struct record record, struct record hold)
+void own_holds_remember_answer(const struct tool *tool, const char *lock, const struct dlock_answer *answer)
+{
+        if (answer->outcome != DLOCK_UNKNOWN)
+                remember(tool, lock, answer->outcome == DLOCK_YES ? answer->token : REFUSAL);
+}
+
+/* What the records of a process say about one hold. */
+struct summary {
+        bool has_asked, got_this_hold, got_other_hold;
+        unsigned unanswered; /* the requests since its last grant that may have been granted unseen */
+};
+
+static void add_to_summary(struct summary *summary, struct record record, struct record hold)
 {
         if (record.key != hold.key)
-                return CLAIM_NEVER_ASKED;
-        if (record.token == 0)
-                return CLAIM_WAS_REFUSED;
-        return record.token == hold.token ? CLAIM_GOT_THIS_HOLD : CLAIM_GOT_OTHER_HOLD;
+                return;
+        summary->has_asked = true;
+        if (record.token == REQUEST) {
+                summary->unanswered++;
+        } else if (record.token == REFUSAL) {
+                if (summary->unanswered > 0)
+                        summary->unanswered--;
+        } else {
+                summary->unanswered = 0;
+                if (record.token == hold.token)
+                        summary->got_this_hold = true;
+                else
+                        summary->got_other_hold = true;
+        }
 }
 
-static enum claim read_claim(const char *path, struct record hold)
+static void read_records(const char *path, struct record hold, struct summary *summary)
 {
         _cleanup_fclose_ FILE *file = fopen(path, "re");
-        enum claim strongest = CLAIM_NEVER_ASKED;
         struct record record;
 
-        while (file && fread(&record, sizeof(record), 1, file) == 1) {
-                const enum claim claim = judge_record(record, hold);
-
-                if (claim > strongest)
-                        strongest = claim;
-        }
-        return strongest;
+        while (file && fread(&record, sizeof(record), 1, file) == 1)
+                add_to_summary(summary, record, hold);
 }
+
+/* What a process has to do with one hold. CLAIM_SAW_NO_GRANT: it was refused, or has missed an answer. */
+enum claim { CLAIM_NEVER_ASKED, CLAIM_SAW_NO_GRANT, CLAIM_GOT_OTHER_HOLD, CLAIM_GOT_THIS_HOLD };
 
 static enum claim find_claim(const char *directory, const struct tree_process *process, struct record hold)
 {
         const char *path = make_path(directory, process);
-        const enum claim newer = read_claim(path, hold);
-        const enum claim older = read_claim(phrase("%s" OLD, path), hold);
+        struct summary summary = { .has_asked = false };
 
-        return newer > older ? newer : older;
+        read_records(phrase("%s" OLD, path), hold, &summary);
+        read_records(path, hold, &summary);
+        if (summary.got_this_hold)
+                return CLAIM_GOT_THIS_HOLD;
+        if (summary.got_other_hold && summary.unanswered == 0)
+                return CLAIM_GOT_OTHER_HOLD;
+        return summary.has_asked ? CLAIM_SAW_NO_GRANT : CLAIM_NEVER_ASKED;
 }
 
 /* Returns the claim of the nearest caller that has asked for the lock. */
@@ -286,7 +320,7 @@ static bool is_held_by_running_script(const struct tool *tool, const char *lock,
         for (const struct dirent *file; !is_found && (file = readdir(directory));)
                 if (parse_file_name(file->d_name, prefix, &process) && !is_caller(&callers, process.pid) &&
                     tree_refresh(&process))
-                        is_found = read_claim(phrase("%s/%s", path, file->d_name), hold) == CLAIM_GOT_THIS_HOLD;
+                        is_found = find_claim(path, &process, hold) == CLAIM_GOT_THIS_HOLD;
         (void)closedir(directory);
         return is_found;
 }
@@ -301,7 +335,7 @@ bool own_holds_is_of_other_script(const struct tool *tool, const char *lock, uin
         PHRASE_SCOPE; /* a shared lock may have thousands of holds */
 
         switch (find_callers_claim(tool, lock, token)) {
-        case CLAIM_WAS_REFUSED:
+        case CLAIM_SAW_NO_GRANT:
                 /* Its EXIT trap must not release the lock of the script that came first. But in a cron job,
                  * "lock --ttl 1h db || renew db" takes up what an earlier run has left. */
                 return is_held_by_running_script(tool, lock, token);

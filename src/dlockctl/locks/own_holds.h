@@ -14,9 +14,11 @@
 
 #include "dlockctl/tool.h"
 
-/* Writes down that the calling script has asked for this lock. token is 0 if it did not get it. Call it after the
- * request. If nothing can be written, later commands treat the script like one that has never asked. */
-void own_holds_remember(const struct tool *tool, const char *lock, uint64_t token);
+/* These write down that the calling script asks for this lock, and what it was told. If dlockctl is killed between
+ * them, or the outcome is unknown, the script may have a hold whose token it has never seen. It can still release that.
+ * If nothing can be written, later commands treat the script like one that has never asked. */
+void own_holds_remember_request(const struct tool *tool, const char *lock);
+void own_holds_remember_answer(const struct tool *tool, const char *lock, const struct dlock_answer *answer);
 bool own_holds_has_asked(const struct tool *tool, const char *lock);
 /* Takes a hold of this client. Returns true if the calling script must not take it for its own (SAFETY.md T32). */
 bool own_holds_is_of_other_script(const struct tool *tool, const char *lock, uint64_t token);

@@ -5,8 +5,8 @@ import shutil
 from asking import shown
 from commands import tool
 from kinds import needs_root
-from nodes import DLOCKCTL, Cluster, pause
-from runs import Terminal, owner
+from nodes import DLOCKCTL, STEADY, Cluster, go_on, pause, wait_until
+from runs import Terminal, owner, waiters
 from scripts import Script
 
 # Runs each line of its input, and prints the exit status.
@@ -83,6 +83,55 @@ def test_the_trap_of_a_refused_script_releases_nothing():
         assert owner(cluster) and status_of(first, "$DLOCKCTL lock job || $DLOCKCTL unlock job other") == 0
 
 
+def interrupt_a_wait(cluster, script, signal):
+    assert status_of(script, "$DLOCKCTL lock --wait job &") == 0
+    wait_until(lambda: waiters(cluster), "the script to wait")
+    assert status_of(script, f"kill -{signal} $!; wait $!") > 128
+    wait_until(lambda: not waiters(cluster), "the script to leave the queue")
+
+
+def test_a_script_releases_a_lock_whose_grant_it_has_not_seen():
+    with Cluster(followers=0) as cluster, start(cluster) as script, start(cluster) as other:
+        assert status_of(script, "$DLOCKCTL lock job && $DLOCKCTL unlock job") == 0
+        assert status_of(other, "$DLOCKCTL lock job") == 0
+        assert status_of(script, "$DLOCKCTL lock --wait job &") == 0
+        wait_until(lambda: waiters(cluster), "the script to wait")
+        assert status_of(script, "kill -STOP $!") == 0
+        assert status_of(other, "$DLOCKCTL unlock job") == 0
+        wait_until(lambda: owner(cluster), "the grant")
+        assert status_of(script, "kill -KILL $!; wait $!") == 137
+        assert [status_of(script, f"$DLOCKCTL {verb} job") for verb in ("lock", "unlock")] == [1, 0]
+        # The doubt does not reach the hold of another script.
+        assert status_of(other, "$DLOCKCTL lock job") == 0
+        assert [status_of(each, "$DLOCKCTL unlock job") for each in (script, other)] == [1, 0]
+
+        # The next grant ends the doubt. Neither a refusal nor an orderly end of a wait begins a new one.
+        assert status_of(script, "$DLOCKCTL lock job && $DLOCKCTL unlock job") == 0
+        with Script(cluster, "$DLOCKCTL lock job; exit $?", start_new_session=True) as ended:
+            assert ended.finish()[0] == 0
+        interrupt_a_wait(cluster, script, "TERM")
+        assert [status_of(script, f"$DLOCKCTL {verb} job") for verb in ("lock", "unlock")] == [1, 1]
+
+
+def test_a_script_releases_a_lock_after_an_unknown_outcome():
+    with Cluster(settings=STEADY) as cluster, start(cluster) as script:
+        assert status_of(script, "$DLOCKCTL lock job && $DLOCKCTL unlock job") == 0
+        pause(cluster.followers)
+        assert status_of(script, f"$DLOCKCTL --server {cluster.leader.address} --timeout 3s lock job") == 3
+        go_on(cluster.followers)
+        wait_until(lambda: owner(cluster), "the grant")
+        assert status_of(script, "$DLOCKCTL unlock job") == 0
+
+
+def test_the_trap_of_a_script_that_is_interrupted_in_its_first_wait_releases_nothing():
+    with Cluster(followers=0) as cluster, start(cluster) as first:
+        assert status_of(first, "$DLOCKCTL lock job") == 0
+        for signal in "TERM", "KILL":
+            with start(cluster) as second:
+                interrupt_a_wait(cluster, second, signal)
+                assert status_of(second, "$DLOCKCTL unlock job") == 1, signal
+
+
 def test_commands_that_never_had_the_lock_go_on_with_the_hold_of_their_client():
     """As with cron jobs or ssh commands, one after the other."""
     with Cluster(followers=0) as cluster:
@@ -136,7 +185,7 @@ def test_the_records_of_a_script_are_limited_and_end_with_it():
             (file,) = records.iterdir()
             with file.open("ab") as stream:
                 stream.truncate(65536 - 16)
-            assert status_of(script, "$DLOCKCTL lock a b") == 0 and file.stat().st_size == 16
+            assert status_of(script, "$DLOCKCTL lock a b") == 0 and file.stat().st_size == 48
             assert status_of(script, "$DLOCKCTL unlock job") == 0
             with Script(cluster, "$DLOCKCTL lock job; true", start_new_session=True) as other:
                 other.finish()
