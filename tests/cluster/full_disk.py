@@ -6,7 +6,7 @@ import shutil
 import subprocess
 
 import wire
-from nodes import PATIENCE
+from nodes import PATIENCE, wait_until
 
 
 class Burst:
@@ -43,6 +43,15 @@ def write_entries(node, entries, writers=3):
         bursts = [Burst(node, f"writer-{os.urandom(4).hex()}") for _ in range(writers)]
         for done in [pool.submit(burst.run, entries // writers) for burst in bursts]:
             done.result(4 * PATIENCE)
+
+
+def write_until_trimmed(node, index):
+    """A node deletes old entries only while it adds new ones. A quick burst can end before much is deleted."""
+    def is_trimmed_after_more():
+        write_entries(node, 1200)
+        return node.sql("SELECT min(idx) FROM log")[0][0] > index
+
+    wait_until(is_trimmed_after_more, "the log is trimmed", 2 * PATIENCE)
 
 
 @contextlib.contextmanager

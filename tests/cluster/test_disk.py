@@ -10,7 +10,7 @@ import threading
 import time
 
 import wire
-from full_disk import small_disk, write_entries
+from full_disk import small_disk, write_entries, write_until_trimmed
 from kinds import needs_root, takes_long
 from nodes import DLOCKD, PATIENCE, STEADY, Cluster, edit, picture, wait_until
 
@@ -183,7 +183,7 @@ def catches_up(settings, expect_snapshot):
         applied = cluster.leader.status()["applied"]
         assert applied > 100000
         if expect_snapshot:
-            wait_until(lambda: cluster.leader.sql("SELECT min(idx) FROM log")[0][0] > 50000, "the log is trimmed", 2 * PATIENCE)
+            write_until_trimmed(cluster.leader, 50000)
         follower.launch()
         wait_until(lambda: (follower.status() or {}).get("applied", 0) >= applied, lambda: "it has caught up\n" + follower.log()[-2000:], 2 * PATIENCE)
         first = follower.sql("SELECT min(idx) FROM log")[0][0]
@@ -260,7 +260,7 @@ def test_a_snapshot_that_cannot_be_kept_is_tried_again_in_peace_until_it_can():
         with cluster:
             away.kill()
             write_entries(leader, 60000)
-            wait_until(lambda: leader.sql("SELECT min(idx) FROM log")[0][0] > 30000, "the log is trimmed", 2 * PATIENCE)
+            write_until_trimmed(leader, 30000)
             fillers = []
             with contextlib.suppress(OSError):
                 for number in range(100):
