@@ -237,7 +237,7 @@ void own_holds_remember_answer(const struct tool *tool, const char *lock, const 
                 remember(tool, lock, answer->outcome == DLOCK_YES ? answer->token : REFUSAL);
 }
 
-/* What the records of a process say about one hold. */
+/* Sums up the records that one process has for a lock, and compares their tokens with that of one hold. */
 struct summary {
         bool has_asked, got_this_hold, got_other_hold;
         unsigned unanswered; /* the requests since its last grant that may have been granted unseen */
@@ -271,8 +271,13 @@ static void read_records(const char *path, struct record hold, struct summary *s
                 add_to_summary(summary, record, hold);
 }
 
-/* What a process has to do with one hold. CLAIM_SAW_NO_GRANT: it was refused, or has missed an answer. */
-enum claim { CLAIM_NEVER_ASKED, CLAIM_SAW_NO_GRANT, CLAIM_GOT_OTHER_HOLD, CLAIM_GOT_THIS_HOLD };
+/* A claim tells whether a hold belongs to a process. */
+enum claim {
+        CLAIM_NEVER_ASKED,
+        CLAIM_SAW_NO_GRANT, /* the process got only refusals, or has missed an answer since its last grant */
+        CLAIM_GOT_OTHER_HOLD,
+        CLAIM_GOT_THIS_HOLD,
+};
 
 static enum claim find_claim(const char *directory, const struct tree_process *process, struct record hold)
 {
