@@ -23,7 +23,7 @@ static void add_page(const struct tool *tool, struct tool_holds *holds, const st
         for (size_t i = 0; i < answer->count; i++) {
                 const struct dlock_row *row = &answer->rows[i];
 
-                if (client && (strcmp(row->owner, client) != 0 || own_holds_is_of_other_script(tool, row->lock, row->token)))
+                if (client && (strcmp(row->owner, client) != 0 || own_holds_judge(tool, row->lock, row->token, row->pid) != OWN_HOLDS_USABLE))
                         continue;
                 if (holds->count == 0)
                         holds->first = row->token;

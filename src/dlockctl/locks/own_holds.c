@@ -25,13 +25,13 @@
 /* Whether a process of another host or container still runs is not known here, so its file goes by its age. */
 #define FOREIGN_FILE_SECONDS (30 * 24 * 3600)
 
-/* No hold has these tokens. */
+/* No hold has these tokens. A request is written as REQUEST plus the pid that it names. */
 #define REFUSAL 0
-#define REQUEST UINT64_MAX
+#define REQUEST (UINT64_MAX - UINT32_MAX)
 
 struct record {
         uint64_t key;   /* stands for the cluster, the client and the lock */
-        uint64_t token; /* of a grant; or REFUSAL or REQUEST */
+        uint64_t token; /* of a grant; or REFUSAL; or REQUEST + pid */
 };
 
 struct caller {
@@ -183,14 +183,20 @@ static void delete_obsolete_files(const char *path)
 
 /* --- the records --- */
 
+/* The upper half of a key leaves out the cluster, which is known only after the user's first request to it. */
 static uint64_t make_key(const struct tool *tool, const char *lock, const char *invocation)
 {
         char cluster[ID128_TEXT_BYTES];
         const bool is_pinned = dlock_get_cluster(tool->dlock, cluster, sizeof(cluster)) >= 0;
         const char *where = is_pinned ? cluster : tool->servers;
-        const char *text = phrase("%s\n%s\n%s\n%s", where ?: "", dlock_get_client(tool->dlock) ?: "", invocation, lock);
+        const char *text = phrase("%s\n%s\n%s", dlock_get_client(tool->dlock) ?: "", invocation, lock);
 
-        return (uint64_t)hash_text(1, text) << 32 | hash_text(2, text);
+        return (uint64_t)hash_text(1, text) << 32 | hash_text(2, phrase("%s\n%s", where ?: "", text));
+}
+
+static bool is_same_but_for_cluster(uint64_t key, uint64_t other)
+{
+        return key >> 32 == other >> 32;
 }
 
 /* Several commands of a script may write at once. One short write to the end of a file needs no lock. */
@@ -213,7 +219,7 @@ static void remember(const struct tool *tool, const char *lock, uint64_t token)
         (void)mkdir(directory, 0700);
         if (!is_own_directory(directory))
                 return;
-        if (token == REQUEST)
+        if (token >= REQUEST)
                 delete_obsolete_files(directory);
         for (size_t i = 1; i < callers.count; i++) {
                 const struct caller *caller = &callers.items[i];
@@ -223,12 +229,12 @@ static void remember(const struct tool *tool, const char *lock, uint64_t token)
         }
 }
 
-void own_holds_remember_request(const struct tool *tool, const char *lock)
+void own_holds_remember_request(const struct tool *tool, const char *lock, uint32_t pid)
 {
         /* The record needs the client id, which the library would load only with the request. */
         if (!tool->client && !dlock_get_client(tool->dlock))
                 (void)dlock_set_client(tool->dlock, NULL);
-        remember(tool, lock, REQUEST);
+        remember(tool, lock, REQUEST + pid);
 }
 
 void own_holds_remember_answer(const struct tool *tool, const char *lock, const struct dlock_answer *answer)
@@ -237,18 +243,42 @@ void own_holds_remember_answer(const struct tool *tool, const char *lock, const 
                 remember(tool, lock, answer->outcome == DLOCK_YES ? answer->token : REFUSAL);
 }
 
-/* Sums up the records that one process has for a lock, and compares their tokens with that of one hold. */
+/* The hold in question. */
+struct hold {
+        uint64_t key, token;
+        uint32_t pid; /* that its request has named; or OWN_HOLDS_PID_UNKNOWN */
+};
+
+/* Sums up the records that one process has for a lock, and compares them with one hold. */
 struct summary {
         bool has_asked, got_this_hold, got_other_hold;
         unsigned unanswered; /* the requests since its last grant that may have been granted unseen */
+        unsigned open;       /* all requests without an answer, to any cluster; several may run at once */
+        bool awaits_pid;     /* one of those may have named the pid of the hold */
 };
 
-static void add_to_summary(struct summary *summary, struct record record, struct record hold)
+/* An answer does not tell to which request it belongs, so a pid counts until all requests have their answers. */
+static void count_open_requests(struct summary *summary, struct record record, uint32_t pid)
 {
+        if (record.token >= REQUEST)
+                summary->open++;
+        else if (summary->open > 0)
+                summary->open--;
+
+        if (summary->open == 0)
+                summary->awaits_pid = false;
+        else if (pid != OWN_HOLDS_PID_UNKNOWN && record.token == REQUEST + pid)
+                summary->awaits_pid = true;
+}
+
+static void add_to_summary(struct summary *summary, struct record record, struct hold hold)
+{
+        if (is_same_but_for_cluster(record.key, hold.key))
+                count_open_requests(summary, record, hold.pid);
         if (record.key != hold.key)
                 return;
         summary->has_asked = true;
-        if (record.token == REQUEST) {
+        if (record.token >= REQUEST) {
                 summary->unanswered++;
         } else if (record.token == REFUSAL) {
                 if (summary->unanswered > 0)
@@ -262,7 +292,7 @@ static void add_to_summary(struct summary *summary, struct record record, struct
         }
 }
 
-static void read_records(const char *path, struct record hold, struct summary *summary)
+static void read_records(const char *path, struct hold hold, struct summary *summary)
 {
         _cleanup_fclose_ FILE *file = fopen(path, "re");
         struct record record;
@@ -271,84 +301,98 @@ static void read_records(const char *path, struct record hold, struct summary *s
                 add_to_summary(summary, record, hold);
 }
 
-/* A claim tells whether a hold belongs to a process. */
-enum claim {
-        CLAIM_NEVER_ASKED,
-        CLAIM_SAW_NO_GRANT, /* the process got only refusals, or has missed an answer since its last grant */
-        CLAIM_GOT_OTHER_HOLD,
-        CLAIM_GOT_THIS_HOLD,
-};
-
-static enum claim find_claim(const char *directory, const struct tree_process *process, struct record hold)
+static struct summary summarize(const char *directory, const struct tree_process *process, struct hold hold)
 {
         const char *path = make_path(directory, process);
         struct summary summary = { .has_asked = false };
 
         read_records(phrase("%s" OLD, path), hold, &summary);
         read_records(path, hold, &summary);
-        if (summary.got_this_hold)
-                return CLAIM_GOT_THIS_HOLD;
-        if (summary.got_other_hold && summary.unanswered == 0)
-                return CLAIM_GOT_OTHER_HOLD;
-        return summary.has_asked ? CLAIM_SAW_NO_GRANT : CLAIM_NEVER_ASKED;
+        if (summary.open > 0)
+                summary.has_asked = true;
+        return summary;
 }
 
-/* Returns the claim of the nearest caller that has asked for the lock. */
-static enum claim find_callers_claim(const struct tool *tool, const char *lock, uint64_t token)
+/* Returns the summary of the nearest caller that has asked for the lock. */
+static struct summary summarize_caller(const struct tool *tool, const char *lock, uint64_t token, uint32_t pid)
 {
         const struct callers callers = find_callers();
         const char *directory = choose_directory();
-        enum claim claim = CLAIM_NEVER_ASKED;
+        struct summary summary = { .has_asked = false };
 
         if (!is_own_directory(directory))
-                return CLAIM_NEVER_ASKED;
-        for (size_t i = 0; i < callers.count && claim == CLAIM_NEVER_ASKED; i++) {
+                return summary;
+        for (size_t i = 0; i < callers.count && !summary.has_asked; i++) {
                 const struct caller *caller = &callers.items[i];
-                const struct record hold = { .key = make_key(tool, lock, caller->invocation), .token = token };
+                const struct hold hold = { .key = make_key(tool, lock, caller->invocation),
+                                           .token = token,
+                                           .pid = pid };
 
-                claim = find_claim(directory, &caller->process, hold);
+                summary = summarize(directory, &caller->process, hold);
         }
-        return claim;
+        return summary;
 }
 
-static bool is_held_by_running_script(const struct tool *tool, const char *lock, uint64_t token)
+/* What the running processes that are not our callers have recorded. Each field is true if it is for one of them. */
+struct others {
+        bool got_this_hold, have_open_request, await_pid;
+};
+
+static struct others summarize_others(const struct tool *tool, const char *lock, uint64_t token, uint32_t pid)
 {
-        const struct record hold = { .key = make_key(tool, lock, /* invocation= */ ""), .token = token };
+        const struct hold hold = { .key = make_key(tool, lock, /* invocation= */ ""), .token = token, .pid = pid };
         const struct callers callers = find_callers();
         const char *path = choose_directory(), *prefix = make_prefix();
         DIR *directory = opendir(path);
+        struct others others = { .got_this_hold = false };
         struct tree_process process;
-        bool is_found = false;
 
         if (!directory)
-                return false;
-        for (const struct dirent *file; !is_found && (file = readdir(directory));)
-                if (parse_file_name(file->d_name, prefix, &process) && !is_caller(&callers, process.pid) &&
-                    tree_refresh(&process))
-                        is_found = find_claim(path, &process, hold) == CLAIM_GOT_THIS_HOLD;
+                return others;
+        for (const struct dirent *file; !others.got_this_hold && (file = readdir(directory));) {
+                if (!parse_file_name(file->d_name, prefix, &process) || is_caller(&callers, process.pid) ||
+                    !tree_refresh(&process))
+                        continue;
+
+                const struct summary summary = summarize(path, &process, hold);
+
+                others.got_this_hold |= summary.got_this_hold;
+                others.have_open_request |= summary.open > 0;
+                others.await_pid |= summary.awaits_pid;
+        }
         (void)closedir(directory);
-        return is_found;
+        return others;
 }
 
 bool own_holds_has_asked(const struct tool *tool, const char *lock)
 {
-        return find_callers_claim(tool, lock, /* token= */ 0) != CLAIM_NEVER_ASKED;
+        return summarize_caller(tool, lock, /* token= */ 0, OWN_HOLDS_PID_UNKNOWN).has_asked;
 }
 
-bool own_holds_is_of_other_script(const struct tool *tool, const char *lock, uint64_t token)
+enum own_holds_verdict own_holds_judge(const struct tool *tool, const char *lock, uint64_t token, uint32_t pid)
 {
         PHRASE_SCOPE; /* a shared lock may have thousands of holds */
+        const struct summary summary = summarize_caller(tool, lock, token, pid);
 
-        switch (find_callers_claim(tool, lock, token)) {
-        case CLAIM_SAW_NO_GRANT:
-                /* Its EXIT trap must not release the lock of the script that came first. But in a cron job,
-                 * "lock --ttl 1h db || renew db" takes up what an earlier run has left. */
-                return is_held_by_running_script(tool, lock, token);
-        case CLAIM_GOT_OTHER_HOLD:
-                return true;
-        case CLAIM_NEVER_ASKED:
-        case CLAIM_GOT_THIS_HOLD:
-                break;
-        }
-        return false;
+        if (!summary.has_asked || summary.got_this_hold)
+                return OWN_HOLDS_USABLE;
+        if (summary.got_other_hold && summary.unanswered == 0)
+                return OWN_HOLDS_OF_OTHER_SCRIPT;
+
+        /* The script got only refusals, or has missed an answer since its last grant. Its EXIT trap must not release
+         * the lock of the script that came first. But in a cron job, "lock --ttl 1h db || renew db" takes up what an
+         * earlier run has left. */
+        const struct others others = summarize_others(tool, lock, token, pid);
+
+        if (others.got_this_hold)
+                return OWN_HOLDS_OF_OTHER_SCRIPT;
+        /* Another script may have been granted this hold and not have read that yet, or it may only wait in the queue.
+         */
+        if (others.have_open_request && pid == OWN_HOLDS_PID_UNKNOWN)
+                return OWN_HOLDS_DEPENDS_ON_PID;
+        /* After "timeout 60 dlockctl lock db &", timeout is not our caller, but its request is also that of our script.
+         */
+        if (others.await_pid && !summary.awaits_pid)
+                return OWN_HOLDS_OF_OTHER_SCRIPT;
+        return OWN_HOLDS_USABLE;
 }

@@ -49,7 +49,7 @@ static uint64_t find_lease(const struct tool *tool, const char *name, uint64_t t
                         request.after_token = row->token;
                         if (row->session == 0 || !self || strcmp(row->owner, self) != 0 || (!name && row->token != token))
                                 continue;
-                        if (name && own_holds_is_of_other_script(tool, name, row->token))
+                        if (name && own_holds_judge(tool, name, row->token, row->pid) != OWN_HOLDS_USABLE)
                                 continue;
                         if (lease != 0 && lease != row->session)
                                 tool_die(EXIT_USAGE, "several of your leases match: expected the id of one, such as %" PRIu64 " or %" PRIu64, lease, row->session);

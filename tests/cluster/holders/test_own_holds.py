@@ -1,6 +1,9 @@
 """All scripts of a user are one client. The name of a lock still leads no script to the hold of another."""
+import contextlib
 import json
+import os
 import shutil
+from signal import SIGKILL
 
 from asking import shown
 from commands import tool
@@ -111,6 +114,70 @@ def test_a_script_releases_a_lock_whose_grant_it_has_not_seen():
             assert ended.finish()[0] == 0
         interrupt_a_wait(cluster, script, "TERM")
         assert [status_of(script, f"$DLOCKCTL {verb} job") for verb in ("lock", "unlock")] == [1, 1]
+
+
+def grant_unseen(cluster, script, call="{} &", options=""):
+    """The script waits for the lock and gets it, but its dlockctl is stopped before that. Returns the pid of dlockctl."""
+    token = tool(cluster, "lock", "-q", "job")[1].strip()
+    lock = f"""sh -c 'echo $$ >"$D/pid"; exec "$@"' sh $DLOCKCTL lock --wait --ttl 1h {options} job"""
+    assert status_of(script, call.format(lock)) == 0
+    wait_until(lambda: waiters(cluster), "the script to wait")
+    pid = int((cluster.directory / "pid").read_text())
+    assert status_of(script, f"kill -STOP {pid}") == 0
+    assert tool(cluster, "unlock", "--token", token, "job")[0] == 0
+    wait_until(lambda: owner(cluster), "the grant")
+    return pid
+
+
+@contextlib.contextmanager
+def killed_afterwards(pid):
+    try:
+        yield
+    finally:
+        os.kill(pid, SIGKILL)
+
+
+def test_a_refused_script_cannot_use_a_hold_whose_grant_another_has_yet_to_read():
+    # In the first case, the user does not know the id of the cluster yet when the request is recorded.
+    cases = (("{} &", ""), ("{} &", ""), ("(token=$({}); true) &", ""), ("timeout 100 {} &", ""),
+             ("({}; true) &", "--hold-for $$"), ("{} &", "--hold-for $PPID"), ("{} &", "--shared"), ("{} &", "--slots 2"))
+    with Cluster(followers=0) as cluster:
+        for case in cases:
+            with start(cluster) as first, start(cluster) as second, killed_afterwards(grant_unseen(cluster, first, *case)):
+                assert status_of(second, "$DLOCKCTL lock job") == 1
+                for command in ("unlock", "renew", "check --mine"):
+                    assert status_of(second, f"$DLOCKCTL {command} job") == 1, (command, case)
+                # The processes between the first script and its dlockctl still run, but are no other scripts.
+                for command in ("check --mine", "renew", "unlock"):
+                    assert status_of(first, f"$DLOCKCTL {command} job") == 0, (command, case)
+
+
+def test_an_unseen_hold_stays_with_its_script_after_the_parent_of_dlockctl_has_ended():
+    with Cluster(followers=0) as cluster, start(cluster) as first, start(cluster) as second:
+        pid = grant_unseen(cluster, first, "({}; true) &")
+        assert status_of(first, f"kill -KILL $! {pid}; wait $!") == 137
+        assert [status_of(second, f"$DLOCKCTL {verb} job") for verb in ("lock", "unlock")] == [1, 1]
+        assert status_of(first, "$DLOCKCTL unlock job") == 0
+
+
+def test_the_grant_of_one_request_does_not_expose_the_unseen_hold_of_another():
+    with Cluster(followers=0) as cluster, start(cluster) as first, start(cluster) as second:
+        with killed_afterwards(grant_unseen(cluster, first, options="--slots 2")):
+            assert status_of(first, "$DLOCKCTL lock --slots 2 job") == 0
+            assert [status_of(second, f"$DLOCKCTL {verb} job") for verb in ("lock --slots 2", "unlock", "renew", "check --mine")] == [1] * 4
+            assert len(shown(cluster, "job")["holders"]) == 2
+
+
+def test_a_script_that_only_waits_does_not_keep_a_cron_job_from_the_hold_of_an_ended_one():
+    with Cluster(followers=0) as cluster, start(cluster) as waiter:
+        with Script(cluster, "$DLOCKCTL lock --ttl 1h job; exit $?", start_new_session=True) as ended:
+            assert ended.finish()[0] == 0
+        assert status_of(waiter, "$DLOCKCTL lock --wait job &") == 0
+        wait_until(lambda: waiters(cluster), "the script to wait")
+        for command in ("renew", "check --mine", "unlock"):
+            with Script(cluster, f"$DLOCKCTL lock --ttl 1h job || $DLOCKCTL {command} job; exit $?", start_new_session=True) as job:
+                assert job.finish()[0] == 0, command
+        assert status_of(waiter, "wait $!") == 0
 
 
 def test_a_script_releases_a_lock_after_an_unknown_outcome():
