@@ -172,7 +172,8 @@ def test_a_script_that_only_waits_does_not_keep_a_cron_job_from_the_hold_of_an_e
     with Cluster(followers=0) as cluster, start(cluster) as waiter:
         with Script(cluster, "$DLOCKCTL lock --ttl 1h job; exit $?", start_new_session=True) as ended:
             assert ended.finish()[0] == 0
-        assert status_of(waiter, "$DLOCKCTL lock --wait job &") == 0
+        # If the test fails, the waiting dlockctl must not keep the pipes of its script open.
+        assert status_of(waiter, "$DLOCKCTL lock --wait job 2>/dev/null &") == 0
         wait_until(lambda: waiters(cluster), "the script to wait")
         for command in ("renew", "check --mine", "unlock"):
             with Script(cluster, f"$DLOCKCTL lock --ttl 1h job || $DLOCKCTL {command} job; exit $?", start_new_session=True) as job:
