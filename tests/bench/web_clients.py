@@ -25,7 +25,7 @@ USERS = 1, 16, 256, 2000
 GO_SOURCES = "/usr/share/gocode"
 JARS = [f"/usr/share/java/{name}.jar" for name in
         ("curator-client", "curator-framework", "curator-recipes", "guava", "slf4j-api", "slf4j-nop", "zookeeper", "zookeeper-jute")]
-NODE_PACKAGES = "etcd3@1.1.2", "ioredis@5.4.1", "redlock@5.0.0-beta.2"
+NODE_PACKAGES = "etcd3@1.1.2", "ioredis@6.2.0", "redlock@5.0.0-beta.2"
 
 
 class ThreeRedis(Redis):
