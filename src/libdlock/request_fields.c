@@ -207,8 +207,11 @@ static int set_list_selection(struct dlock *dlock, const struct dlock_request *a
         /* A list can ask for only the locks that have waiters. That flag is a bit in the caller's limit. */
         request->exact = (asked->limit & DLOCK_LIST_WAITED) != 0;
         request->only_notable = asked->only_notable != 0;
-        if (request->exact && request->only_notable)
-                return set_error(dlock, -EINVAL, "invalid list: expected either DLOCK_LIST_WAITED or only_notable");
+        request->only_services = asked->only_services != 0;
+        if (request->exact + request->only_notable + request->only_services > 1)
+                return set_error(
+                        dlock, -EINVAL,
+                        "invalid list: expected at most one of DLOCK_LIST_WAITED, only_notable and only_services");
 
         /* A page of a list can end among the holders of one lock. So the next page begins in the lock asked->after,
          * with the first holder whose token is above after_token. If the caller gives no token, the page must begin

@@ -5,23 +5,16 @@
 #include <string.h>
 
 #include "base/alloc.h"
-#include "format/hold_unit.h"
 #include "format/rule.h"
 #include "lock/record.h"
 
-/* "certain" has room for a whole page, so the oldest holds can join it in the end. */
+/* "waited" has room for a whole page, so the oldest holds can join it in the end. */
 struct picks {
-        const struct lock_record **certain;
-        size_t certain_count;
+        const struct lock_record **waited;
+        size_t waited_count;
         const struct lock_record *oldest[LIMIT_NOTABLE_OLDEST]; /* of the other holds, by token */
         size_t oldest_count;
 };
-
-/* A note or a state can have the same text. That only adds a row, and saves the time to parse each holder. */
-static bool mentions(struct holder_view holder, const char *unit)
-{
-        return holder.size > 0 && memmem(holder.data, holder.size, unit, strlen(unit));
-}
 
 static struct lock_name copy_name(const struct lock_record *hold)
 {
@@ -38,15 +31,6 @@ static bool has_waiters(const struct lock_table *table, const struct lock_record
 
         const struct lock_name name = copy_name(hold);
         return lock_table_queue_length(table, &name) > 0;
-}
-
-static bool is_certain(const struct lock_table *table, const struct lock_record *hold)
-{
-        const struct holder_view holder = lock_record_holder(hold);
-
-        if (mentions(holder, HOLD_UNIT_PREFIX) || mentions(holder, "dlock-reboot."))
-                return true;
-        return strncmp(hold->name, RULE_STOPPED, strlen(RULE_STOPPED)) == 0 || has_waiters(table, hold);
 }
 
 /* Tokens rise with each grant. If two holds have the same token, the earlier name comes first. */
@@ -76,8 +60,8 @@ static int compare_holds(const void *one, const void *other)
 static struct notable_page make_page(const struct lock_table *table, struct picks *picks,
                                      const struct lock_record *last, bool has_more)
 {
-        const struct lock_record **holds = picks->certain;
-        size_t count = picks->certain_count;
+        const struct lock_record **holds = picks->waited;
+        size_t count = picks->waited_count;
 
         for (size_t i = 0; i < picks->oldest_count; i++)
                 holds[count++] = picks->oldest[i];
@@ -116,17 +100,17 @@ struct notable_page lock_table_find_notable(const struct lock_table *table, cons
                                             const struct lock_view *after, size_t limit)
 {
         _cleanup_free_ const struct lock_record **room = alloc_zeroed(limit, sizeof(const struct lock_record *));
-        struct picks picks = { .certain = room };
+        struct picks picks = { .waited = room };
         struct lock_record *next = find_first(table, prefix, after);
         const struct lock_record *last = NULL;
 
         assert(limit > 0);
         for (size_t looked = 0; next && looked < LIMIT_NOTABLE_LOOK_HOLDS; looked++) {
                 /* Each hold needs one free row: either it is picked, or it may be the last one. */
-                if (picks.certain_count + picks.oldest_count == limit)
+                if (picks.waited_count + picks.oldest_count == limit)
                         break;
-                if (is_certain(table, next))
-                        picks.certain[picks.certain_count++] = next;
+                if (has_waiters(table, next))
+                        picks.waited[picks.waited_count++] = next;
                 else
                         rank_by_age(&picks, next);
                 last = next;

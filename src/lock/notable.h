@@ -1,14 +1,11 @@
-/* notable.h - picks the few holds that people ask for out of very many.
+/* notable.h - picks the few holds that "dlockctl top" shows out of very many.
  *
- * The list of services, the list of problems and "dlockctl top" each show a few of perhaps a million holds. An index
- * for them would cost memory and time at each grant. So a node looks at the holds, but sends only these:
+ * To find the oldest of perhaps a million holds, an index would cost memory for each of them. So a node looks at the
+ * holds, but sends only these:
  *
  * - those of locks that have waiters
- * - those of the units dlock-hold@ and dlock-reboot, and those that keep a service stopped
  * - the LIMIT_NOTABLE_OLDEST oldest ones that it has looked at, apart from dlock's own
- * - the last one that it has looked at, because the next page begins behind the last row
- *
- * A few others may be among them, so the client still judges each row. */
+ * - the last one that it has looked at, because the next page begins behind the last row */
 #pragma once
 
 #include "lock/table.h"

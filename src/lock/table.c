@@ -10,6 +10,7 @@
 #include "base/cleanup.h"
 #include "lock/record.h"
 #include "lock/roll_call.h"
+#include "lock/service_holds.h"
 
 static int compare_text(const char *a, size_t a_size, const char *b, size_t b_size)
 {
@@ -98,6 +99,7 @@ struct lock_table *lock_table_new(void)
 
         RB_INIT(&table->locks);
         RB_INIT(&table->waited);
+        RB_INIT(&table->service_holds);
         RB_INIT(&table->clients);
         RB_INIT(&table->sessions);
         RB_INIT(&table->roll_calls);
@@ -333,6 +335,7 @@ void lock_table_set_holder(struct lock_table *table, struct lock_record *lock, s
         free(lock->new_holder);
         lock->new_holder = holder.size > 0 ? memcpy(alloc_zeroed(1, holder.size), holder.data, holder.size) : NULL;
         lock->holder_size = holder.size;
+        service_holds_enter(table, lock);
         lock_table_mark_dirty(table, &lock->record);
 }
 
@@ -403,6 +406,7 @@ struct lock_record *lock_table_add_lock(struct lock_table *table, const struct h
         }
         if (hold->slots != 0)
                 join_crowd(lock, held, hold->slots);
+        service_holds_enter(table, lock);
         hold->owner->held++;
         lock_table_charge(table, &lock->account, hold->principal, LOCK_LIMIT_LOCKS);
         lock_account_add(lock->account, LOCK_LIMIT_BYTES, (size_t)lock->name_size + lock->holder_size);
@@ -776,6 +780,7 @@ void lock_table_drop_lock(struct lock_table *table, struct lock_record *lock)
         RB_REMOVE(lock_tree, &table->locks, lock);
         if (lock->waiter != 0)
                 drop_waited(table, lock);
+        service_holds_forget(table, lock);
         if (lock->crowd && --lock->crowd->count == 0)
                 free(lock->crowd);
         lock_account_take(&table->accounts, lock->account, LOCK_LIMIT_BYTES, (size_t)lock->name_size + lock->holder_size);

@@ -17,9 +17,9 @@ struct dlock_request service_search_request(const struct service_search *search)
 {
         switch (search->step) {
         case SEARCH_HELD:
-                return continue_list(search,
-                                     (struct dlock_request){ .operation = DLOCK_OP_LIST,
-                                                             .only_notable = search->selection == SELECTION_NOTABLE });
+                return continue_list(
+                        search, (struct dlock_request){ .operation = DLOCK_OP_LIST,
+                                                        .only_services = search->selection == SELECTION_SERVICES });
         case SEARCH_LEVELS:
                 return (struct dlock_request){ .operation = DLOCK_OP_MEMBERS };
         case SEARCH_WAITED:
@@ -102,7 +102,7 @@ void service_search_advance(struct service_search *search, const struct dlock_an
                         search->step = step_after_lists(search);
                 break;
         case SEARCH_LEVELS:
-                search->selection = answer_allows_selections(answer) ? SELECTION_NOTABLE : SELECTION_ALL;
+                search->selection = answer_allows_selections(answer) ? SELECTION_SERVICES : SELECTION_ALL;
                 search->step = SEARCH_HELD;
                 break;
         case SEARCH_WAITED:

@@ -4,7 +4,7 @@
  * lock or waits for one, or in that "dlockctl service stop" holds a lock for it.
  *
  * So a search lists the locks. If there is more than a page of them, it asks the node to leave out the ordinary ones
- * (lock/notable.h).
+ * (lock/service_holds.h).
  *
  * Until the step is SEARCH_DONE, the caller sends service_search_request, picks the services from the rows of the
  * answer, and passes that answer to service_search_advance. */
@@ -29,7 +29,7 @@ enum search_step {
 enum search_selection {
         SELECTION_UNDECIDED, /* SEARCH_LEVELS will decide */
         SELECTION_ALL,
-        SELECTION_NOTABLE,
+        SELECTION_SERVICES,
 };
 
 /* It begins as all zero, except for pages_left, and perhaps SELECTION_ALL. After that, only service_search.c changes

@@ -193,9 +193,10 @@ static void code_limit(struct codec codec, struct wire_request *request)
 
 /* A LIST or a HISTORY may have an option, in two more bytes. */
 enum page_option {
-        PAGE_PLAIN = 0,   /* is never written */
-        PAGE_EXACT = 2,   /* limits a LIST to locks with waiters, and adds entries to a HISTORY (struct wire_page) */
-        PAGE_NOTABLE = 3, /* only of a LIST */
+        PAGE_PLAIN = 0,    /* is never written */
+        PAGE_EXACT = 2,    /* limits a LIST to locks with waiters, and adds entries to a HISTORY (struct wire_page) */
+        PAGE_NOTABLE = 3,  /* only of a LIST */
+        PAGE_SERVICES = 4, /* only of a LIST */
 };
 
 static void code_page_option(struct codec codec, struct wire_request *request)
@@ -206,13 +207,18 @@ static void code_page_option(struct codec codec, struct wire_request *request)
                 option = PAGE_EXACT;
         else if (request->only_notable)
                 option = PAGE_NOTABLE;
+        else if (request->only_services)
+                option = PAGE_SERVICES;
         if (!has_optional_field(codec, option != PAGE_PLAIN))
                 return;
         codec_u16(codec, &option);
-        codec_check(codec, option == PAGE_EXACT || (option == PAGE_NOTABLE && request->type == WIRE_LIST));
+
+        const bool is_for_list = option == PAGE_NOTABLE || option == PAGE_SERVICES;
+        codec_check(codec, option == PAGE_EXACT || (is_for_list && request->type == WIRE_LIST));
         if (codec.in) {
                 request->exact = option == PAGE_EXACT;
                 request->only_notable = option == PAGE_NOTABLE;
+                request->only_services = option == PAGE_SERVICES;
         }
 }
 

@@ -106,6 +106,8 @@ static void expect_reads(void)
         REQUEST(WIRE_LIST, READ, .after = TEXT("after"), .after_token = 15, .limit = 16, .exact = true);
         REQUEST_WITH(WIRE_LIST, "notable", READ, .after = TEXT("after"), .after_token = 15, .limit = 16,
                      .only_notable = true);
+        REQUEST_WITH(WIRE_LIST, "services", READ, .after = TEXT("after"), .after_token = 15, .limit = 16,
+                     .only_services = true);
         REQUEST(WIRE_HISTORY, .name = TEXT("lock"), .after_index = 15, .limit = 16, .exact = true);
         REQUEST_WITH(WIRE_HISTORY, "since", .name = TEXT("lock"), .after_index = 15, .limit = 16, .exact = true,
                      .since_wall_ms = 17);
