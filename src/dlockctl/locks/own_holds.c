@@ -386,12 +386,10 @@ enum own_holds_verdict own_holds_judge(const struct tool *tool, const char *lock
 
         if (others.got_this_hold)
                 return OWN_HOLDS_OF_OTHER_SCRIPT;
-        /* Another script may have been granted this hold and not have read that yet, or it may only wait in the queue.
-         */
+        /* Another script with an open request may have this hold without knowing it, or may only be in the queue. */
         if (others.have_open_request && pid == OWN_HOLDS_PID_UNKNOWN)
                 return OWN_HOLDS_DEPENDS_ON_PID;
-        /* After "timeout 60 dlockctl lock db &", timeout is not our caller, but its request is also that of our script.
-         */
+        /* After "timeout 60 dlockctl lock db &", timeout is not our caller, but its request is also our script's. */
         if (others.await_pid && !summary.awaits_pid)
                 return OWN_HOLDS_OF_OTHER_SCRIPT;
         return OWN_HOLDS_USABLE;
