@@ -28,6 +28,8 @@ ADDRESSES = {1: "10.77.0.100", 2: "10.77.0.101"}
 MOUNT, RUNS = "/srv/data", "/var/tmp/runs"
 # dlock-services(7): a take-over needs up to 15 s, and twice as long if the leader changes meanwhile.
 PROMISED_S = 30
+# A preferred host takes its service back after a minute, which passes in two seconds here. Each failed move doubles that.
+PREFER_S, FAILED_MOVES = 2, "/var/lib/dlock-check/app"
 MINUTE_S = 60
 # Time enough for two nodes to find each other, elect a leader, and give a canary its lock.
 ELECTION_S = 8
@@ -218,16 +220,23 @@ class WalkSite:
 
     # --- the wait for checks 1 to 3 ---
 
+    def find_backoff_s(self, model):
+        """How much longer than usual a preferred host will leave the service elsewhere, because moves to it have failed."""
+        preferred = [self.hosts[number] for number in model.find(model.takers, prefers=True)]
+        failures = [int(host.out(f"cat {FAILED_MOVES}", check=False) or 0) for host in preferred if host not in self.where(APP)]
+        return PREFER_S * (2 ** max(failures, default=0) - 1)
+
     def settle(self, model):
         """Waits until the hosts are as the model says. Returns the seconds until the work went on."""
         begin, working_s = time.monotonic(), None
+        promised_s = PROMISED_S + self.find_backoff_s(model)
         while True:
             self.check_single()
             waited_s = time.monotonic() - begin
             comparisons = (self.compare_service(model), self.compare_locks(model, waited_s), self.compare_job(model),
                            self.compare_standbys(model), self.compare_answers(model) if working_s is None else ())
             if wrong := next((each for comparison in comparisons for each in comparison), None):
-                assert waited_s < (PROMISED_S if working_s is None else STATED_S) + SLACK_S, f"after {waited_s:.0f} s, {wrong}"
+                assert waited_s < (promised_s if working_s is None else STATED_S) + SLACK_S, f"after {waited_s:.0f} s, {wrong}"
             else:
                 working_s = waited_s if working_s is None else working_s
                 if not (wrong := next(walk_problems.compare_lists(self, model), None)):
