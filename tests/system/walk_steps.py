@@ -10,7 +10,7 @@ from lab import wait_until
 from outages import addresses_of
 from services import apt_upgrade
 from shared_disk import cut_power, is_in_use
-from walk_model import MEMBER, NUMBERS, POWER, Model, may_keep_service
+from walk_model import MEMBER, NETWORK, NUMBERS, OLD, POWER, Model, may_keep_service
 from walk_site import ADDRESSES, APP, CRASH, MOUNT, PACKAGES, RUNS, WORKER, WalkSite
 
 BACKUP = "/var/backups/dlock.db"
@@ -301,6 +301,11 @@ def lose_network(turn):
 def come_back(turn):
     """Members boot first. dlock-operations(7) says that old nodes end only when they reach the recovered host."""
     off = turn.before.find(has_lost=POWER)
+    # Two old nodes that still run are a majority of the old cluster as soon as the network is back. So the operator turns them off.
+    if len(running := turn.before.find(node=OLD, has_lost=NETWORK)) > 1:
+        for host in turn.hosts(running):
+            turn.cut_power(host)
+        off += running
     members = turn.before.find(off, node=MEMBER)
     boot(turn, turn.hosts(members))
     turn.site.lab.heal()
