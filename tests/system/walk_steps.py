@@ -139,16 +139,21 @@ def start_service(turn):
     turn.type_in("dlockctl service start app")
 
 
+def open_lock(turn, service, host, said):
+    """The operator has stopped the last copy of a removed service, so an absent host may have the lock again."""
+    if "a rule keeps all hosts from taking its lock" in said:
+        assert turn.before.away, "the lock is closed although no member is away"
+        turn.type_in(f"dlockctl allow --remove {service}", host)
+
+
 def remove_service(turn):
-    """The last host lets the service go on without a lock. The operator stops that copy, so an absent host may have the lock again."""
+    """The last host lets the service go on without a lock."""
     for host in turn.hosts(turn.before.with_service):
         said = turn.type_in("dlockctl service remove app 2>&1", host)
     if "stays listed as stopped" in said and not turn.after.is_stopped:
         turn.type_in("dlockctl service start app | grep 'may run again'", host)
     turn.type_in(f"systemctl stop 'visitor-*' app {MOUNT}", host)
-    if "a rule keeps all hosts from taking its lock" in said:
-        assert turn.before.away, "the lock is closed although no member is away"
-        turn.type_in("dlockctl allow --remove app", host)
+    open_lock(turn, "app", host, said)
 
 
 def add_crashing(turn):
@@ -160,7 +165,8 @@ def add_crashing(turn):
 
 def remove_crashing(turn):
     for host in turn.hosts(turn.before.find(turn.before.working, has_crashing=True)):
-        turn.type_in("dlockctl service remove frail; systemctl stop frail; systemctl reset-failed 'frail*'", host)
+        said = turn.type_in("dlockctl service remove frail 2>&1; systemctl stop frail; systemctl reset-failed 'frail*'", host)
+        open_lock(turn, "frail", host, said)
 
 
 def fail_job(turn):
