@@ -333,7 +333,7 @@ static struct summary summarize_caller(const struct tool *tool, const char *lock
         return summary;
 }
 
-/* What the running processes that are not our callers have recorded. Each field is true if it is for one of them. */
+/* What other scripts have recorded. Each field is true if it holds for at least one script that still runs. */
 struct others {
         bool got_this_hold, have_open_request, await_pid;
 };
