@@ -10,9 +10,11 @@
  *           SIGTERM, and waits for its sender
  *   report  the guardian has read its last order, and has not sent its final report; the parent gets SIGUSR1,
  *           and passes it on
+ *   read    in lock --hold-for: a process is about to read the file that the link $D/fatal names, and is killed
  *   thread  in dlockd: a thread has the number of each process that the node asks the kernel about */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -78,6 +80,15 @@ static bool is_asleep(const char *stat_path)
         return state == 'S';
 }
 
+/* The link is removed, so only the first reader dies. */
+static bool is_fatal_to_read(const char *path)
+{
+        char link[PATH_MAX], target[PATH_MAX] = "";
+
+        (void)snprintf(link, sizeof(link), "%s/fatal", getenv("D"));
+        return readlink(link, target, sizeof(target) - 1) > 0 && strcmp(path, target) == 0 && unlink(link) == 0;
+}
+
 __attribute__((visibility("default"))) int open(const char *path, int flags, ...);
 int open(const char *path, int flags, ...)
 {
@@ -98,6 +109,8 @@ int open(const char *path, int flags, ...)
                 while (!is_asleep(parent_stat)) {
                 }
         }
+        if (is_moment("read") && is_fatal_to_read(path))
+                (void)raise(SIGKILL);
         return next(path, flags, mode);
 }
 

@@ -21,7 +21,7 @@ struct keeper {
         const char *lock;          /* the name of the lock, or of the first of several */
         struct lease_times times;
         int process;              /* a pidfd of the script, whose number may belong to another process later */
-        struct script_work *work; /* in shared memory, for the process that stops the work if the keeper is killed */
+        struct script_work *work; /* the processes of the script */
 };
 
 /* Finds the script and plans the lease. Returns 0, or the exit status after a line on standard error. */

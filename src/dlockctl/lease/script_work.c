@@ -2,6 +2,9 @@
 #include "script_work.h"
 
 #include <poll.h>
+#include <stddef.h>
+#include <string.h>
+#include <sys/mman.h>
 
 #include "base/cleanup.h"
 #include "base/os/clock.h"
@@ -13,6 +16,47 @@
 #define PAUSE_MS_MIN 2U
 #define PAUSE_MS_MAX 50U
 
+/* --- sharing --- */
+
+/* The keeper may be killed at any instruction. So it writes one copy while the other one stays whole. */
+struct script_copies {
+        struct script_work both[2];
+        _Atomic unsigned whole; /* the index of the newest whole copy */
+};
+
+static void *map_memory(size_t size, int sharing)
+{
+        void *memory = mmap(NULL, size, PROT_READ | PROT_WRITE, sharing | MAP_ANONYMOUS, -1, 0);
+
+        return memory == MAP_FAILED ? NULL : memory;
+}
+
+struct script_work *script_work_new(void)
+{
+        struct script_work *work = map_memory(sizeof(*work), MAP_PRIVATE);
+
+        if (!work)
+                return NULL;
+        work->copies = map_memory(sizeof(*work->copies), MAP_SHARED);
+        return work->copies ? work : NULL;
+}
+
+static void share(const struct script_work *work)
+{
+        const size_t used_bytes = offsetof(struct script_work, processes) + work->count * sizeof(work->processes[0]);
+        const unsigned spare = 1 - work->copies->whole;
+
+        (void)memcpy(&work->copies->both[spare], work, used_bytes);
+        work->copies->whole = spare;
+}
+
+void script_work_take_over(struct script_work *work)
+{
+        *work = work->copies->both[work->copies->whole];
+}
+
+/* --- beginning --- */
+
 void script_work_begin(struct script_work *work, pid_t script, int script_fd)
 {
         work->script_fd = script_fd;
@@ -20,6 +64,7 @@ void script_work_begin(struct script_work *work, pid_t script, int script_fd)
         (void)tree_get_process(script, &work->script);
         work->begun_at_ms = clock_boottime_ms();
         work->looked_at_ms = work->begun_at_ms;
+        share(work);
 }
 
 int script_work_get_pause_ms(const struct script_work *work)
@@ -234,6 +279,7 @@ void script_work_look(struct script_work *work)
         }
         add_descendants(work);
         work->looked_at_ms = now_ms;
+        share(work);
 }
 
 /* --- judging --- */
@@ -304,6 +350,7 @@ static void terminate_work(const struct script_work *work)
 void script_work_terminate(struct script_work *work)
 {
         work->was_interrupted = true;
+        share(work);
         if (script_work_has_script_ended(work))
                 terminate_work(work);
         /* If /proc does not show the script, at least its own process gets the signal. */

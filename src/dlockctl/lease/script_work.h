@@ -28,10 +28,11 @@ struct script_process {
         bool is_awaited;          /* it was a child of the script while that waited, and no such child has ended */
 };
 
-/* All fields belong to script_work.c. There is no pointer, so that two processes can share the struct. */
+/* All fields belong to script_work.c. */
 struct script_work {
-        int script_fd;              /* a pidfd */
-        struct tree_process script; /* as it was seen last */
+        struct script_copies *copies; /* in shared memory, for script_work_take_over() */
+        int script_fd;                /* a pidfd */
+        struct tree_process script;   /* as it was seen last */
         uint64_t begun_at_ms, looked_at_ms;
         uint64_t ended_at_ms; /* 0: the script still ran at the last look */
         bool was_interrupted;
@@ -39,10 +40,14 @@ struct script_work {
         struct script_process processes[SCRIPT_PROCESSES_MAX];
 };
 
+/* The result lives as long as the process. Returns NULL if there is no memory, and errno says why. */
+struct script_work *script_work_new(void);
 /* It borrows script_fd, a pidfd of the script. */
 void script_work_begin(struct script_work *work, pid_t script, int script_fd);
 /* Brings the list of processes up to date. The functions below judge what the last look has seen. */
 void script_work_look(struct script_work *work);
+/* After a fork, one process looks. If it is killed, the other one goes on from its last whole look with this call. */
+void script_work_take_over(struct script_work *work);
 /* Returns after how many milliseconds the next look is due. */
 int script_work_get_pause_ms(const struct script_work *work);
 

@@ -6,7 +6,7 @@ import signal
 
 from commands import tool
 from kinds import takes_long
-from nodes import Cluster, wait_until
+from nodes import BUILD, Cluster, wait_until
 from runs import Terminal, is_alive, keeps, owner, state_of
 from scripts import Script
 
@@ -165,6 +165,18 @@ def test_the_work_of_a_killed_script_is_told_when_the_lock_is_lost():
             lose(bench, script)
             assert f"the lock was lost, so process {work} gets SIGTERM" in script.finish()[2]
             assert is_alive(daemon)
+
+
+def test_a_keeper_that_is_killed_during_a_look_still_has_the_work_stopped():
+    lock = f"LD_PRELOAD={BUILD}/tests/moment.so MOMENT=read ASAN_OPTIONS=verify_asan_link_order=0 {LOCK}"
+    with Bench() as bench:
+        script = bench.start("job", "work {} & wait", lock=lock)
+        work = bench.pid("job")
+        wait_for_looks(script)
+        script.process.kill()
+        script.process.wait()
+        (bench.cluster.directory / "fatal").symlink_to(f"/proc/{work}/stat")
+        assert f"process {work} gets SIGTERM: the process that renewed the lease was killed" in script.finish()[2]
 
 
 def test_a_broken_lease_is_not_released_while_the_work_cleans_up():
