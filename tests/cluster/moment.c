@@ -11,7 +11,9 @@
  *   report  the guardian has read its last order, and has not sent its final report; the parent gets SIGUSR1,
  *           and passes it on
  *   read    in lock --hold-for: a process is about to read the file that the link $D/fatal names, and is killed
+ *   scan    in lock --hold-for: a process has listed all of /proc, and is stopped
  *   thread  in dlockd: a thread has the number of each process that the node asks the kernel about */
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -112,6 +114,18 @@ int open(const char *path, int flags, ...)
         if (is_moment("read") && is_fatal_to_read(path))
                 (void)raise(SIGKILL);
         return next(path, flags, mode);
+}
+
+__attribute__((visibility("default"))) int closedir(DIR *directory);
+int closedir(DIR *directory)
+{
+        int (*next)(DIR *);
+
+        find("closedir", &next);
+        /* Only the top of /proc has that entry. */
+        if (is_moment("scan") && faccessat(dirfd(directory), "thread-self", F_OK, 0) == 0)
+                (void)raise(SIGSTOP);
+        return next(directory);
 }
 
 __attribute__((visibility("default"))) int setpgid(pid_t pid, pid_t group);

@@ -212,16 +212,28 @@ static bool look_again(const struct tree_process *listed, struct tree_process *r
         return is_listed;
 }
 
-static void list_hidden_children(const struct tree_process *parent, struct tree_list *list)
+static bool list_has_pid(const struct tree_list *list, pid_t pid)
 {
-        struct tree_list children = { 0 };
+        for (size_t i = 0; i < list->count; i++)
+                if (list->items[i].pid == pid)
+                        return true;
+        return false;
+}
+
+/* A list of everybody lacks the hidden children of a process, and those that have started since. This adds them. */
+static void add_missing_children(struct tree_list *family, size_t parent_index)
+{
+        const struct tree_process parent = family->items[parent_index]; /* a copy, because lists move when they grow */
+        _cleanup_(list_done) struct tree_list children = { 0 };
         struct tree_process child;
 
-        list_children(parent, &children);
-        for (size_t i = 0; i < children.count; i++)
-                if (look_again(&children.items[i], &child) && child.hidden)
-                        (void)list_add(list, &child);
-        list_done(&children);
+        list_children(&parent, &children);
+        for (size_t i = 0; i < children.count; i++) {
+                const bool is_missing = !list_has_pid(family, children.items[i].pid);
+
+                if (is_missing && look_again(&children.items[i], &child) && child.parent == parent.pid)
+                        (void)list_add(family, &child);
+        }
 }
 
 /* --- looking at any process --- */
@@ -491,12 +503,23 @@ static struct tree_list list_family(pid_t pid)
         if (look(pid, &process) && list_has(&everybody, &process))
                 (void)list_add(&found, &process);
         for (size_t i = 0; i < found.count; i++) {
-                process = found.items[i];
-                list_children_among(&everybody, process.pid, &found);
-                list_hidden_children(&process, &found);
+                list_children_among(&everybody, found.items[i].pid, &found);
+                add_missing_children(&found, i);
         }
         list_done(&everybody);
         return found;
+}
+
+/* A child that starts between the last look at its parent and that parent's signal is missed. The ancestors are the most
+ * likely to fork, and get the signal first. So this looks at them last. */
+static void add_newest_children(struct tree_list *family)
+{
+        const size_t old_count = family->count;
+
+        for (size_t left = old_count; left > 0; left--)
+                add_missing_children(family, left - 1);
+        for (size_t i = old_count; i < family->count; i++)
+                add_missing_children(family, i);
 }
 
 bool tree_signal_other(pid_t pid, int number)
@@ -504,6 +527,7 @@ bool tree_signal_other(pid_t pid, int number)
         _cleanup_(list_done) struct tree_list family = list_family(pid);
         _cleanup_(tree_end) struct tree tree = { 0 };
 
+        add_newest_children(&family);
         return tell_all_later(&tree, &family, number) > 0;
 }
 

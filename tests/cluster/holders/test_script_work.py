@@ -179,6 +179,22 @@ def test_a_keeper_that_is_killed_during_a_look_still_has_the_work_stopped():
         assert f"process {work} gets SIGTERM: the process that renewed the lease was killed" in script.finish()[2]
 
 
+def test_a_command_that_starts_while_proc_is_listed_is_stopped_too():
+    lock = f"LD_PRELOAD={BUILD}/tests/moment.so MOMENT=scan ASAN_OPTIONS=verify_asan_link_order=0 {LOCK}"
+    with Bench() as bench:
+        script = bench.start("job", "work {} & read line; work late & wait", lock=lock)
+        bench.pid("job")
+        wait_for_looks(script)
+        watcher, keeper = script.keepers()
+        os.kill(keeper, signal.SIGKILL)
+        wait_until(lambda: state_of(watcher) == "T", "the watcher has listed /proc")
+        script.process.stdin.close()
+        script.process.stdin = None
+        late = bench.pid("late")
+        os.kill(watcher, signal.SIGCONT)
+        wait_until(lambda: not is_alive(late), "the late command is stopped")
+
+
 def test_a_broken_lease_is_not_released_while_the_work_cleans_up():
     for text, lock, status in (("deaf {}; true", LOCK, -signal.SIGTERM), ("deaf {} & sleep 1000 & wait", LOCK_WITH_TRAPS, 1)):
         with Bench() as bench:
