@@ -333,7 +333,7 @@ static struct summary summarize_caller(const struct tool *tool, const char *lock
         return summary;
 }
 
-/* What other scripts have recorded. Each field is true if it holds for at least one script that still runs. */
+/* Sums up the records of the other scripts that still run. One such script is enough to make a field true. */
 struct others {
         bool got_this_hold, have_open_request, await_pid;
 };
