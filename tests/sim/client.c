@@ -69,6 +69,8 @@ static void set_request(struct sim *sim, struct sim_client *client, enum lock_ch
         if (kind != LOCK_CHANGE_STATE)
                 holder = (struct holder){ .note = { client->number % 2 ? '1' : '0' }, .host = "sim",
                                           .pid = (uint32_t)sim->handle_next };
+        if (kind != LOCK_CHANGE_STATE && client->is_hold_unit)
+                (void)strcpy(holder.unit, "dlock-hold@web.service");
         if (kind != LOCK_CHANGE_NOTE)
                 (void)strcpy(holder.state, client->state);
         holder.is_host_removed = client->claims_removed;

@@ -110,7 +110,8 @@ static void say(struct sim *sim, const struct sentence *sentence, const struct w
 bool sentence_do(struct sim *sim, const char *text)
 {
         static const struct sentence *const lists[] = { sentences_node, sentences_net, sentences_client, sentences_admission, sentences_rules,
-                                                        sentences_job, sentences_due, sentences_state, sentences_fixed, sentences_damage, sentences_reason };
+                                                        sentences_job, sentences_due, sentences_state, sentences_fixed, sentences_damage, sentences_reason,
+                                                        sentences_shown };
         unsigned wait_ms = WAIT_MS;
         int size = 0;
 

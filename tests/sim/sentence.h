@@ -21,7 +21,7 @@ struct sentence {
 
 extern const struct sentence sentences_node[], sentences_net[], sentences_client[], sentences_admission[],
         sentences_rules[], sentences_job[], sentences_due[], sentences_state[], sentences_fixed[], sentences_damage[],
-        sentences_reason[];
+        sentences_reason[], sentences_shown[];
 
 /* Lets the node take what a client has just asked. Returns true. */
 bool asked(struct sim *sim, const struct sim_node *node);
