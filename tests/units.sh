@@ -38,9 +38,9 @@ for unit in shutdown shutdown-redis shutdown-web hold@ hold-boot@ address@ disk@
         check "dlock-$unit.service starts while /home is on a dead file server" ignores_home "systemd/dlock-$unit.service"
 done
 
-# --- these restart with their sockets in one step: tests/system/client/test_socket_restart.py ---
+# --- these restart together with their sockets: tests/system/client/test_socket_restart.py ---
 has_no_private_tmp() { ! grep '^PrivateTmp=' "$1"; }
-for unit in web redis; do
+for unit in leader follower@ web redis; do
         check "systemd need not fork when dlock-$unit.service has stopped" has_no_private_tmp "systemd/dlock-$unit.service"
 done
 
