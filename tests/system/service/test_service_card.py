@@ -15,14 +15,14 @@ APP = Service("app")
 UNIT = "[Service]\nExecStart=sleep infinity\n[Install]\nWantedBy=multi-user.target\n"
 
 
-def expect_row(page, host, standbys):
+def shows(page, host, *standbys):
     """The card has the service on this host, and these hosts as the next ones."""
-    def row():
-        cells = page.run("[...document.querySelectorAll('#services tbody td')].map((cell) => cell.textContent)")
-        return cells and (cells[0], cells[1], cells[3])
+    cells = page.run("[...document.querySelectorAll('#services tbody td')].map((cell) => cell.textContent)")
+    return cells and (cells[0], cells[1], cells[3]) == (host.name, "running", ", ".join(each.name for each in standbys))
 
-    wanted = (host.name, "running", ", ".join(each.name for each in standbys))
-    wait_until(lambda: row() == wanted, f"the card to show {wanted}")
+
+def expect_row(page, host, standbys):
+    wait_until(lambda: shows(page, host, *standbys), f"the card to show {host.name}, and then {[each.name for each in standbys]}")
 
 
 def wait_for(page, selector, text):
@@ -78,8 +78,8 @@ def test_the_card_follows_a_move_and_a_drain_and_a_host_that_is_cut_off_says_so(
         wait_until(lambda: page.run("document.querySelectorAll('#nodes .bad').length") == 2, "both other nodes to be red")
         assert headline(page)["level"] == "bad" and "running" not in page.text("#services tbody"), page.text()
 
+        # If the cut was about as long as the lease, c may lose the service even after the cut has ended.
         lab.heal()
-        holder, *standbys = settle(hosts, APP)
-        expect_row(page, holder, standbys)
+        wait_until(lambda: shows(page, *settle(hosts, APP)), "the card to show the host that runs the service now")
         wait_for(page, "h1", "The cluster is healthy")
         assert page.text("#age") == ""
