@@ -5,12 +5,9 @@ Each child of systemd has a copy of all listening sockets until it first runs. M
 import layer
 from dlock import debs, one_host
 
-# systemd gets one processor, shares it with two busy processes, and runs before them. Its children do not inherit that.
+# systemd and its children share one processor, and systemd runs first. So they wait as on a busy host.
 MAKE_CHILDREN_WAIT = """
 taskset -cp "$(taskset -cp 1 | grep -o '[0-9]*$')" 1
-for name in one two; do
-        systemd-run --unit=busy-$name sh -c 'echo $$$$ >/sys/fs/cgroup/init.scope/cgroup.procs && exec timeout 60 sha1sum /dev/zero'
-done
 renice -n -20 -p 1
 chrt --reset-on-fork --other -p 0 1
 """
