@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "base/cleanup.h"
 #include "base/os/clock.h"
@@ -165,19 +166,47 @@ static bool is_orphan(const struct script_work *work, const struct tree_process 
         return process->pid != process->session && process->parent != 0 && getsid(process->parent) != process->session;
 }
 
+/* The kernel gives an orphan to an ancestor, and has done so with the watcher of this script too. Other parents outside
+ * the session have adopted nothing of the script. An example is the guardian of a "dlockctl run" beside it. */
+static bool is_adopted_by_ancestor(const struct script_work *work, const struct tree_process *process)
+{
+        if (process->parent == 1 || process->parent == work->script.parent)
+                return true;
+        return tree_is_below(work->script.parent, process->parent) || tree_is_below(getpid(), process->parent);
+}
+
+/* The work may make groups of its own, as timeout(1) does. But then the leader is known, new, or gone. */
+static bool is_in_group_of_others(const struct script_work *work, const struct tree_process *process)
+{
+        struct tree_process leader;
+
+        if (process->group == work->script.group || find_process(work, process->group))
+                return false;
+        if (!tree_get_process(process->group, &leader) || !leader.alive)
+                return false;
+        return !tree_has_started_since(&leader, work->looked_at_ms);
+}
+
+static bool may_come_from_script(const struct script_work *work, const struct tree_process *process)
+{
+        if (process->group == work->script.pid)
+                return true;
+        if (!tree_has_started_since(process, work->looked_at_ms))
+                return false;
+        return is_adopted_by_ancestor(work, process) && !is_in_group_of_others(work, process);
+}
+
 /* A process that has ended may have started another since the last look. The kernel has forgotten whose child that was,
- * so each orphan of that age in the session counts, even if another script has left it at the same moment.
- * If the script leads its process group, all orphans in it do. */
+ * so each orphan of that age in the session counts, unless its parent or its group shows that it belongs to others.
+ * If the script leads its process group, all orphans in it count. */
 static void add_orphans(struct script_work *work)
 {
         _cleanup_(tree_list_end) struct tree_list everybody = tree_get_everybody();
 
         for (size_t i = 0; i < everybody.count; i++) {
                 const struct tree_process *process = &everybody.items[i];
-                const bool is_new = tree_has_started_since(process, work->looked_at_ms);
 
-                if (!has_left_session(work, process) && (is_new || process->group == work->script.pid) &&
-                    is_orphan(work, process))
+                if (!has_left_session(work, process) && is_orphan(work, process) && may_come_from_script(work, process))
                         add_process(work, process);
         }
 }

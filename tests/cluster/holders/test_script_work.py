@@ -67,12 +67,16 @@ def count_sleeps(pid):
     return int(pathlib.Path(f"/proc/{pid}/status").read_text().split("\nvoluntary_ctxt_switches:")[1].split()[0])
 
 
-def wait_for_looks(script):
+def wait_for_more_looks(keeper):
     """The keeper sleeps between two looks at the script."""
-    keeper = wait_until(lambda: script.keepers()[1:], "the keeper runs")[0]
-    wait_until(lambda: state_of(script.process.pid) in "SXZ", "the script sleeps")
     before = count_sleeps(keeper)
     wait_until(lambda: not is_alive(keeper) or count_sleeps(keeper) > before + 5, "the keeper looks again")
+
+
+def wait_for_looks(script):
+    keeper = wait_until(lambda: script.keepers()[1:], "the keeper runs")[0]
+    wait_until(lambda: state_of(script.process.pid) in "SXZ", "the script sleeps")
+    wait_for_more_looks(keeper)
 
 
 def interrupt_scripts(bench):
@@ -165,6 +169,29 @@ def test_the_work_of_a_killed_script_is_told_when_the_lock_is_lost():
             lose(bench, script)
             assert f"the lock was lost, so process {work} gets SIGTERM" in script.finish()[2]
             assert is_alive(daemon)
+
+
+def test_the_work_of_others_is_not_taken_for_that_of_a_killed_script():
+    """All four commands begin in one session between two looks. At the second look, each looks like an orphan."""
+    with Bench() as bench:
+        neighbour = bench.start("neighbour", "read line; (work {} &); echo; read line", lock="", process_group=0)
+        script = bench.start("job", "read line; work plain & timeout 1000 work timed & echo; read line")
+        wait_for_looks(script)
+        keeper = script.keepers()[1]
+        os.kill(keeper, signal.SIGSTOP)
+        wait_until(lambda: state_of(keeper) == "T", "the keeper has stopped")
+        bench.start("run", 'exec "$DLOCKCTL" run {} work {}', lock="")
+        for each in neighbour, script:
+            each.say()
+            each.line()
+        others, own = [bench.pid("neighbour"), bench.pid("run")], [bench.pid("plain"), bench.pid("timed")]
+        script.process.kill()
+        script.process.wait()
+        os.kill(keeper, signal.SIGCONT)
+        wait_for_more_looks(keeper)
+        assert tool(bench.cluster, "break", "--reason", "test", "job")[0] == 0
+        wait_until(lambda: not any(map(is_alive, [*own, keeper])), "the script's work and its keeper have ended")
+        assert all(map(is_alive, others)), [state_of(pid) for pid in others]
 
 
 def test_a_keeper_that_is_killed_during_a_look_still_has_the_work_stopped():
