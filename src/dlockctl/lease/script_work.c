@@ -96,7 +96,9 @@ static bool is_meant_to_stay(const struct script_work *work, const struct tree_p
 {
         const bool has_nohup = tree_ignores(process, SIGHUP) && !tree_ignores(&work->script, SIGHUP);
 
-        return has_left_session(work, process) || (has_nohup && is_in_background(work, process));
+        if (has_left_session(work, process))
+                return true;
+        return has_nohup && is_in_background(work, process) && process->pid != work->awaited_command;
 }
 
 static const struct script_process *find_process(const struct script_work *work, pid_t pid)
@@ -239,6 +241,17 @@ static bool refresh_processes(struct script_work *work)
         return work->count < old_count;
 }
 
+/* Returns 0 for an empty list. Within one tick of the kernel's clock, the order of the list decides. */
+static pid_t find_youngest(const struct tree_list *list)
+{
+        struct tree_process youngest = { 0 };
+
+        for (size_t i = 0; i < list->count; i++)
+                if (list->items[i].started >= youngest.started)
+                        youngest = list->items[i];
+        return youngest.pid;
+}
+
 /* The marks stay while the script runs a trap, in which it waits for other children. They go if it sleeps for another
  * reason, as an interactive shell does at its prompt after ^C has ended a "wait". */
 static void look_at_script(struct script_work *work)
@@ -255,12 +268,15 @@ static void look_at_script(struct script_work *work)
                 if (!children.items[i].alive)
                         has_waited = false;
         }
-        if (after.kind == TREE_WAITS_OTHERWISE)
+        if (after.kind == TREE_WAITS_OTHERWISE) {
                 forget_wait(work);
+                work->awaited_command = 0;
+        }
         if (!has_waited || is_any_awaited(work) || work->count == SCRIPT_PROCESSES_MAX)
                 return;
         for (size_t i = 0; i < work->count; i++)
                 work->processes[i].is_awaited = work->processes[i].seen.parent == work->script.pid;
+        work->awaited_command = find_youngest(&children);
 }
 
 static void look_while_script_runs(struct script_work *work)

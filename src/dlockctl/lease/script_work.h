@@ -5,9 +5,12 @@
  *
  *     a process                                                   keeps the lock
  *     has left the script's session, as daemons do                not at all
- *     runs in the background under nohup(1)                       for LINGER_MS at most
+ *     runs in the background under nohup(1), and is not awaited   for LINGER_MS at most
  *     any other, if the script has ended by itself                for LINGER_MS at most
  *     any other, if the script was interrupted: this is "work"    until it ends
+ *
+ * A command in the foreground can look like one in the background: with job control, or if the whole script ignores
+ * SIGINT. The kernel does not say for which child a script waits, so its youngest child counts as the awaited command.
  *
  * The keeper is no ancestor of these processes, so it adopts no orphan and gets no exit status. It looks at /proc again
  * and again instead. A script counts as interrupted if it shows one of three signs:
@@ -36,6 +39,7 @@ struct script_work {
         uint64_t begun_at_ms, looked_at_ms;
         uint64_t ended_at_ms; /* 0: the script still ran at the last look */
         bool was_interrupted;
+        pid_t awaited_command; /* at the script's last wait; 0: none */
         size_t count;
         struct script_process processes[SCRIPT_PROCESSES_MAX];
 };

@@ -171,6 +171,23 @@ def test_the_work_of_a_killed_script_is_told_when_the_lock_is_lost():
             assert is_alive(daemon)
 
 
+def test_a_command_under_nohup_is_work_if_the_script_waits_for_it():
+    """Job control, or a SIGINT that the whole script ignores, makes a command in the foreground look like a server."""
+    for shell, setting, end in ("bash", "set -m", "; true"), ("sh", "trap '' INT", "; true"), ("sh", ":", "& wait"):
+        text = f"exec >/dev/null 2>&1; {setting}; nohup work daemon & nohup work job {end}"
+        with Bench() as bench:
+            script = bench.start("job", text, shell, start_new_session=True)
+            daemon, work = bench.pid("daemon"), bench.pid("job")
+            wait_for_looks(script)
+            keeper = script.keepers()[1]
+            script.process.kill()
+            script.process.wait()
+            wait_for_more_looks(keeper)
+            assert tool(bench.cluster, "break", "--reason", "test", "job")[0] == 0
+            wait_until(lambda work=work: not is_alive(work), f"the work is stopped: {text}")
+            assert is_alive(daemon), text
+
+
 def test_the_work_of_others_is_not_taken_for_that_of_a_killed_script():
     """All four commands begin in one session between two looks. At the second look, each looks like an orphan."""
     with Bench() as bench:
