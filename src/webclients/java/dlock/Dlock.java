@@ -1,4 +1,4 @@
-// The client for Java of dlock 1.11.0. Copyright (c) 2026 the dlock authors.
+// The client for Java of dlock 1.12.0. Copyright (c) 2026 the dlock authors.
 // SPDX-License-Identifier: MIT
 
 package dlock;
