@@ -143,7 +143,7 @@ def test_no_wait_ends_in_a_long_restart_of_dlock_web(languages=LANGUAGES):
         finish(programs, "ok")
 
 
-@takes_long
+@needs_more_packages
 def test_a_wait_notices_a_dead_host_within_a_minute_and_a_healthy_one_keeps_its_place(languages=LANGUAGES):
     def queue_of(lock):
         return [waiter["waiter"] for waiter in web.get(f"/v1/locks/{lock}")["queue"]]
@@ -331,7 +331,7 @@ BUGS = {
         JAVA: ("(gate.isReached ? waitEnd : beginAt)", "beginAt"),
         NODE: ("(this.gate.isReached ? this.waitEnd : this.beginAt)", "this.beginAt")}),
     "Z27: a wait does not probe its connection": (test_a_wait_notices_a_dead_host_within_a_minute_and_a_healthy_one_keeps_its_place, {
-        GO: ("KeepAlive: keepAlive", "KeepAlive: -1"),
+        GO: ("dialer := newDialer()", "dialer := &net.Dialer{KeepAlive: -1}"),
         JAVA: ("hastenProbes(channel);", ""),
         NODE: ("KEEP_ALIVE_MS = 5000", "KEEP_ALIVE_MS = 500000")}),
     "Z28: Retry-After is ignored": (test_a_waiter_pauses_as_long_as_dlock_web_asks, {
