@@ -85,6 +85,15 @@ def mirror():
     raise Unable("no Debian archive in /etc/apt/sources.list or /etc/apt/sources.list.d to debootstrap from")
 
 
+def sources():
+    """The sources.list of a Debian as its installer or its image leaves it. Debian 12 has clang-22 only among its security updates."""
+    security = [address for address, suites in apt_entries() if any(f"{each}-security" in suites for each in SUITES)]
+    lines = [f"deb {mirror()} {SUITE} main"]
+    if security and SUITE in SUITES:
+        lines.append(f"deb {security[0]} {SUITE}-security main")
+    return "\n".join(lines)
+
+
 def environment():
     """debootstrap uses apt's proxy. Its dpkg does not sync each file: a base that is not finished is thrown away."""
     result = {**os.environ, "LC_ALL": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive", "DPKG_FORCE": "unsafe-io"}

@@ -18,6 +18,12 @@ POSTGRESQL = {"bookworm": "15", "trixie": "17"}.get(SUITE)
 LIVED_IN = "sudo nftables openssh-server nginx curl ca-certificates ansible-core bsd-mailx python3-redis adduser liblua5.4-0"
 ENGINES = "docker.io docker-compose podman busybox-static" + (" docker-cli" if SUITE == "trixie" else "")
 ENGINE_UNITS = "docker docker.socket containerd podman.socket podman podman-restart podman-auto-update podman-auto-update.timer"
+# Debian's Node.js is too old for the client, so the hosts get that of this machine.
+NODE = """
+install -D "$(command -v node)" files/usr/local/bin/node
+cp -r "$(dirname "$(realpath "$(command -v npm)")")/.." files/usr/local/npm
+ln -s ../npm/bin/npm-cli.js files/usr/local/bin/npm
+"""
 # Each layer's packages, the units that they enable, and any scripts that add more to its directory "files".
 LAYERS = {
     "nginx": ("nginx", "nginx"),
@@ -27,7 +33,7 @@ LAYERS = {
     "ansible": ("ansible-core openssh-server sudo", "ssh"),
     "remote": ("openssh-server nginx curl ca-certificates", "ssh nginx"),
     "redis": ("adduser e2fsprogs liblua5.4-0 openssh-server python3-redis redis-server", "redis-server ssh"),
-    "languages": ("golang-go default-jdk-headless nodejs npm", "fstrim.timer"),
+    "languages": ("golang-go default-jdk-headless libatomic1", "fstrim.timer", NODE),
     "mail": ("cron exim4-daemon-light bsd-mailx", "cron exim4"),
     "crontab": ("cron exim4-daemon-light bsd-mailx postgresql restic php-cli needrestart", "cron exim4 postgresql"),
     "old-zones": ("tzdata-legacy" if SUITE == "trixie" else "tzdata", "fstrim.timer"),
@@ -96,7 +102,7 @@ def build(name, ground):
         base.checked([*enclosed, "sh", "-ec", MAKE, "-", str(ground), str(unfinished), packages, units], log)
         for script in scripts:
             base.checked([*enclosed, "--mount-proc", "env", f"--chdir={unfinished}", f"suite={SUITE}",
-                          f"mirror={base.mirror()}", "sh", "-ec", script], log)
+                          f"mirror={base.mirror()}", f"sources={base.sources()}", "sh", "-ec", script], log)
     unfinished.rename(directory_of(name))
 
 

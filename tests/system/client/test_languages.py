@@ -1,4 +1,4 @@
-"""New projects in Go, Java and Node.js follow dlock-clients(7), with the packages of dlock and Debian's compilers."""
+"""New projects in Go, Java and Node.js follow dlock-clients(7), with the packages of dlock and Debian's Go and Java."""
 import contextlib
 import json
 import pathlib
