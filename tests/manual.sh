@@ -90,7 +90,7 @@ done
 echo '#include "dlock.h"' >"$scratch/header.c"
 expect 'dlock.h is not C99 by itself' $cc -std=c99 -pedantic -Wall -Wextra -Werror -Iinclude -fsyntax-only "$scratch/header.c"
 if command -v c++ >/dev/null; then
-        expect 'dlock.h is not C++ by itself' c++ -x c++ -pedantic -Wall -Wextra -Werror -Iinclude -fsyntax-only "$scratch/header.c"
+        expect 'dlock.h is not C++11 by itself' c++ -x c++ -std=c++11 -pedantic -Wall -Wextra -Werror -Iinclude -fsyntax-only "$scratch/header.c"
 else
         echo 'skipped  manual: dlock.h is C++ by itself: it needs c++'
         skipped=', 1 skipped'
