@@ -5,7 +5,7 @@ WHEEL_PYTHON ?= $(or $(wildcard /usr/bin/python3),python3)
 WHEEL_WORK = $(BUILD)/wheel-work
 lacks_module = $(call fails,$(WHEEL_PYTHON) -c 'import $(1)')
 # Since version 70.1, setuptools builds wheels by itself.
-MISSING_FOR_WHEEL = $(if $(call fails,$(CC) --version),gcc) $(if $(call lacks_header,stdio.h),libc6-dev) \
+MISSING_FOR_WHEEL = $(MISSING_COMPILER) $(if $(call lacks_header,stdio.h),libc6-dev) \
 	$(if $(call lacks_header,ini.h),libinih-dev) $(if $(call lacks_header,sha2.h),libmd-dev) \
 	$(if $(call lacks_module,setuptools),python3-setuptools) \
 	$(and $(call lacks_module,wheel),$(call lacks_module,setuptools.command.bdist_wheel),python3-wheel)

@@ -6,14 +6,12 @@ cd "$(dirname "$0")/.."
 root=$1 suite=${SUITE:-bookworm}
 
 command -v debootstrap >/dev/null || { echo "debian: debootstrap is missing: apt-get install debootstrap"; exit 1; }
-mirror=$(python3 -c 'import sys; sys.path.insert(0, "tests/system"); import base; print(base.mirror())')
+ask() { PYTHONPATH=tests/system python3 -c "import base; print(base.$1())"; }
+mirror=$(ask mirror)
 debootstrap --variant=minbase ${ARCHITECTURE:+"--arch=$ARCHITECTURE"} "$suite" "$root" "$mirror" >"$root.log" 2>&1 || { tail -n 20 "$root.log"; rm -f "$root.log"; exit 1; }
 rm -f "$root.log"
 
-if grep -qx "VERSION_CODENAME=$suite" /etc/os-release; then
-        rm -f "$root/etc/apt/sources.list"
-        cp -a /etc/apt/sources.list* "$root/etc/apt/"
-fi
+ask sources >"$root/etc/apt/sources.list"
 for file in /etc/apt/apt.conf.d/*; do
         grep -qiE '^ *(Dpkg|APT::Update)::' "$file" || cp -a "$file" "$root/etc/apt/apt.conf.d/"
 done

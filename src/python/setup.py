@@ -47,7 +47,8 @@ def build_library(package: Path) -> None:
     with tempfile.TemporaryDirectory() as build:
         variables = (
             f"BUILD={build}",
-            "REQUIRE_PACKAGES=",                            # it would ask for the libraries of all programs
+            "MISSING_TOOLS=$(MISSING_COMPILER)",            # it would ask for pkg-config, and the libraries of all programs
+            "MISSING_LIBRARIES=",
             "SANITIZE=",
             f"CFLAGS={os.environ.get('CFLAGS', '-O2')}",
             f"LDFLAGS={os.environ.get('LDFLAGS', '')} -s -Wl,-z,defs",

@@ -89,7 +89,7 @@ def test_without_a_compiler_pip_installs_a_module_for_libdlock0():
     with fresh_source() as source:
         assert "libdlock was not built" in type_in(f"PATH={source.parent}/venv/bin {FROM_DIRECTORY} -v", source)
         assert_uses_the_package(source)
-        assert "packages are missing: apt-get install gcc" in type_in("make wheel CC=missing", source, status=2)
+        assert "apt-get install clang-22" in type_in("make wheel CC=missing", source, status=2)
 
 
 @takes_long

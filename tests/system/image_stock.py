@@ -17,6 +17,7 @@ def packages_of_the_image() -> str:
 # A last step for layer.py. As in Debian's slim image, dpkg installs no documents.
 SCRIPT = f"""
 debootstrap --variant=minbase "$suite" minimal "$mirror"
+echo "$sources" >minimal/etc/apt/sources.list
 apt="apt-get -q -y --no-install-recommends -o Dir=$PWD/minimal -o Acquire::Languages=none"
 $apt update --error-on=any
 $apt --download-only install {packages_of_the_image()} {FOR_APPLICATIONS}
