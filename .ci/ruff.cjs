@@ -1,7 +1,7 @@
-// Runs ruff on files: node ruff.cjs PACKAGE-DIRECTORY OPTIONS-AS-JSON FILE... Debian has no package of ruff, npm has one for Node.js.
+// Runs ruff on files: node ruff.cjs NODE-MODULES OPTIONS-AS-JSON FILE... Debian has no package of ruff, npm has one for Node.js.
 const fs = require("fs");
 const [directory, options, ...files] = process.argv.slice(2);
-const { PositionEncoding, Workspace } = require(directory + "/node_modules/@astral-sh/ruff-wasm-nodejs");
+const { PositionEncoding, Workspace } = require(directory + "/@astral-sh/ruff-wasm-nodejs");
 const workspace = new Workspace(JSON.parse(options), PositionEncoding.Utf32);
 let found = 0;
 for (const file of files)

@@ -22,7 +22,7 @@ PROGRAMS = ("dlockd", "dlockctl", "dlock-web", "dlock-redis", "dlock-reboot", "d
 # All processes of a program share one file (%m), and count directly into it (%c).
 COUNTERS = f"-fprofile-instr-generate={PROFILES}/%m%c.profraw -fcoverage-mapping -fprofile-update=atomic -Wno-unused-command-line-argument"
 # Some commands have SANITIZE twice, and clang takes the option of -mllvm only once.
-SETTINGS = [f"BUILD={BUILD}", "CC=clang", "CFLAGS=-O0 -mllvm -runtime-counter-relocation", f"SANITIZE={COUNTERS}"]
+SETTINGS = [f"BUILD={BUILD}", "CC=clang-22", "CFLAGS=-O0 -mllvm -runtime-counter-relocation", f"SANITIZE={COUNTERS}"]
 
 
 def run_tests(name, *commands):
@@ -43,10 +43,10 @@ def run_tests(name, *commands):
 def read_counters():
     """{folder: Counter with "count" and "covered" lines}. It also writes the source with the count of each line."""
     merged = BUILD / "merged.profdata"
-    subprocess.run(["llvm-profdata", "merge", "--sparse", "--failure-mode=all", "-o", merged, *PROFILES.iterdir()], check=True)
+    subprocess.run(["llvm-profdata-22", "merge", "--sparse", "--failure-mode=all", "-o", merged, *PROFILES.iterdir()], check=True)
     inputs = [f"--instr-profile={merged}", BUILD / PROGRAMS[0], *(f"--object={BUILD / name}" for name in PROGRAMS[1:])]
-    subprocess.run(["llvm-cov", "show", f"--output-dir={BUILD}/lines", *inputs], stderr=subprocess.DEVNULL, check=True)
-    report = json.loads(subprocess.check_output(["llvm-cov", "export", "--summary-only", *inputs], stderr=subprocess.DEVNULL))
+    subprocess.run(["llvm-cov-22", "show", f"--output-dir={BUILD}/lines", *inputs], stderr=subprocess.DEVNULL, check=True)
+    report = json.loads(subprocess.check_output(["llvm-cov-22", "export", "--summary-only", *inputs], stderr=subprocess.DEVNULL))
     folders = collections.defaultdict(collections.Counter)
     for file in report["data"][0]["files"]:
         name = os.path.relpath(file["filename"])
@@ -57,8 +57,8 @@ def read_counters():
 
 
 def main():
-    if not all(map(shutil.which, ("clang", "llvm-cov", "llvm-profdata"))):
-        sys.exit("error: make coverage needs: apt-get install clang libclang-rt-dev llvm")
+    if not all(map(shutil.which, ("clang-22", "llvm-cov-22", "llvm-profdata-22"))):
+        sys.exit("error: make coverage needs: apt-get install clang-22 libclang-rt-22-dev llvm-22")
     shutil.rmtree(PROFILES, ignore_errors=True)
     PROFILES.mkdir(parents=True)
     run_tests("quick", make("all", "unit", "replay", "sim"), processes("test"))

@@ -134,6 +134,7 @@ static int read_text(struct file *file, char error[ERROR_BYTES])
 
         /* The edited text replaces the file, which would lose all that was not read. */
         if (stream && ferror(stream)) {
+                /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the caller frees the text */
                 (void)snprintf(error, ERROR_BYTES, "cannot read %.300s: %s", file->path, strerror(errno));
                 return -EIO;
         }

@@ -62,7 +62,6 @@ def build_java() -> list:
 
 
 def build_node() -> list:
-    require("npm", "/usr/bin/npm")
     if not (HOME / "node_modules/redlock").exists():
         subprocess.run(["npm", "install", "--silent", "--ignore-scripts", "--prefix", HOME, *NODE_PACKAGES], check=True)
     for file in CLIENTS / "node/dlock.cjs", PROGRAMS / "load.mjs":

@@ -1,15 +1,14 @@
 """Real gateways in front of a cluster, Debian's redis-server, and a client that shows replies as they are."""
 import contextlib
-import fcntl
 import os
 import pathlib
 import pwd
-import shutil
 import signal
 import socket
 import subprocess
 import tempfile
 
+import npm_packages
 from commands import tool
 from nodes import BUILD, PATIENCE, STEADY, Cluster, Port, lasting, wait_until
 
@@ -168,12 +167,4 @@ def redis_server(program="redis-server"):
 
 
 def node_modules():
-    home = BUILD / "node"
-    home.mkdir(exist_ok=True)
-    with open(home / "lock", "wb") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not (home / "node_modules").exists():
-            shutil.copy(CLIENTS / "package.json", home)
-            subprocess.run(["npm", "install", "--silent", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", home],
-                           check=True, stdin=subprocess.DEVNULL)
-    return home / "node_modules"
+    return npm_packages.install(CLIENTS / "package.json", BUILD)

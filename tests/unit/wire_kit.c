@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/cleanup.h"
 #include "base/os/random.h"
 
@@ -119,7 +120,7 @@ void expect_exact(frame_reader reads)
                 struct wire_frame cut = frame;
 
                 memcpy(body, frame.body, MIN(size, frame.body_size));
-                body = realloc(body, size ? size : 1);
+                body = alloc_resized(body, size, 1);
                 cut.body = body;
                 cut.body_size = size;
                 ck_assert_msg(reads(&cut) == (size == frame.body_size), "body of %zu bytes where %zu are right", size,

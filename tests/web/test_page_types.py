@@ -1,4 +1,5 @@
 """`make lint` finds wrong fields in the dashboard, and a field that the API no longer has."""
+import os
 import pathlib
 import re
 import shutil
@@ -34,12 +35,13 @@ def test_the_linters_find_each_slip_in_the_dashboard():
         tree = pathlib.Path(directory)
         for name in ".ci", "src/web":
             shutil.copytree(ROOT / name, tree / name)
-        shutil.copy(ROOT / ".eslintrc.json", tree)
+        (tree / "tests").mkdir()
+        shutil.copy(ROOT / "tests/npm_packages.py", tree / "tests")
         for name, right, wrong, _ in SLIPS:
             file = tree / "src/web" / name
             assert right in file.read_text(), (name, right)
             file.write_text(file.read_text().replace(right, wrong, 1))
-        done = subprocess.run([sys.executable, ".ci/lint.py", "--dashboard"], cwd=tree, env={"PATH": "/usr/bin:/bin"},
+        done = subprocess.run([sys.executable, ".ci/lint.py", "--dashboard"], cwd=tree, env={"PATH": os.environ["PATH"]},
                               capture_output=True, text=True, timeout=10 * PATIENCE, check=False)
     missed = [word for *_, word in SLIPS if not re.search(rf"\b{word}\b", done.stdout)]
     assert done.returncode == 1 and not missed, (missed, done)

@@ -160,6 +160,7 @@ int file_read_text(const char *path, char **ret_text)
                 return -EBADMSG;
         /* A read that fails halfway still returns the text so far. */
         if (ferror(file) || !feof(file))
+                /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): it does not see that _cleanup_free_ frees the text */
                 return errno > 0 ? -errno : -EIO;
 
         char *whole = size > 0 ? TAKE_POINTER(text) : strdup("");

@@ -81,6 +81,7 @@ struct id_list mounts_search(pid_t pid, struct mount_search *search)
                 if (is_number(number, search->number))
                         id_list_add(&ids, id);
         }
+        /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): it does not see that _cleanup_free_ frees the line */
         return ids;
 }
 

@@ -51,6 +51,7 @@ static bool has_mapping(const struct file_filter *filter, const char *thread)
         while (getline(&line, &size, file) > 0)
                 if (sscanf(line, "%*s %*s %*s %31s", number) == 1 && strcmp(number, ours) == 0)
                         return true;
+        /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): it does not see that _cleanup_free_ frees the line */
         return false;
 }
 

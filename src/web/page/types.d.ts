@@ -9,9 +9,6 @@ type Keyed = ChildNode & { dataset?: DOMStringMap };
 /** A line of a list of facts. It is left out without a value. */
 type Fact = [title: string, value: Node | string | number | false];
 
-/** The TypeScript of Debian 12 does not know these functions of AbortSignal. */
-type NewAbortSignal = typeof AbortSignal & { any(signals: AbortSignal[]): AbortSignal, timeout(ms: number): AbortSignal };
-
 /** The Makefile makes it of src/report/durations.def. */
 declare const DURATION_STEPS: [fromMs: number, largeMs: number, smallMs: number, between: string, after: string, alone: string][];
 

@@ -153,3 +153,13 @@ def test_only_make_test_uses_the_python_of_the_user():
         assert tree.run("test", STEPS="unit tests", **own) == ["unit", "own"]
         assert tree.run("ci", STEPS="make test", **own) == ["test", "/usr/bin/python3 None"]
         assert tree.run("long", STEPS="link-time", **own) == ["lto", "/usr/bin/python3 None"]
+
+
+@takes_long
+def test_ci_uses_the_compiler_and_the_node_of_the_user():
+    with scratch_tree() as tree:
+        for name in "cc", "node":
+            tree.write(f"build/own/{name}", f"#!/bin/sh\necho own {name}\n")
+            (tree.root / "build/own" / name).chmod(0o755)
+        tree.write("build/test.sh", "(cc; node) >> build/ran")
+        assert tree.run("ci", STEPS="make test", PATH=f"{tree.root}/build/own:{os.environ['PATH']}") == ["test", "own cc", "own node"]

@@ -59,8 +59,9 @@ class Language(NamedTuple):
         return text.replace(*self.bug) if self.bug else text
 
     def built(self):
-        """Returns the directory. It is built once for each text of the client and the programs."""
-        digest = hashlib.sha256(self.source().encode() + b"".join(path.read_bytes() for path in sorted(PROGRAMS.iterdir()))).hexdigest()
+        """Returns the directory. It is built once for each text of the client and the programs, and for each compiler."""
+        programs = b"".join(path.read_bytes() for path in sorted(PROGRAMS.iterdir()))
+        digest = hashlib.sha256(f"{shutil.which(self.name)} {self.source()}".encode() + programs).hexdigest()
         home = BUILD / "webclients" / f"{self.name}-{digest[:16]}"
         home.mkdir(parents=True, exist_ok=True)
         with open(home / "lock", "wb") as lock:

@@ -9,9 +9,10 @@ from copied import Laptop
 from dev_nodes import finish, kill_group
 from kinds import needs_more_packages, takes_long
 from languages import FOR_GO, FOR_JAVA
-from nodes import ROOT, wait_until
+from nodes import BUILD, ROOT, wait_until
 
 sys.path.append(str(ROOT / "tests"))
+import npm_packages
 from guides import BLOCK, PROGRAMMER, examples, new_project, with_example
 
 HEADINGS = "GO", "JAVA", "NODE.JS"
@@ -70,7 +71,8 @@ def test_the_installed_package_for_node_has_its_version_and_types_and_lock_mjs_r
         assert json.loads((usr / "share/dlock/node/package.json").read_text())["version"] == laptop.run("dlockctl", "--version").split()[1]
         follow(laptop, usr / "share/dlock", "NODE.JS")
         (laptop.home / "in-node.js/typed.mts").write_text(TYPESCRIPT)
-        laptop.run("tsc", "--strict", "--noEmit", "--target", "es2022", "--module", "node16", "in-node.js/typed.mts")
+        tsc = npm_packages.install(ROOT / ".ci/package.json", BUILD) / ".bin/tsc"
+        laptop.run(tsc, "--strict", "--noEmit", "--module", "nodenext", "in-node.js/typed.mts")
         same = 'import("dlock-client").then((all) => console.log(all.LostError === require("dlock-client").LostError))'
         assert laptop.run("sh", "-c", f"cd in-node.js; node -e '{same}'") == "true\n"
 

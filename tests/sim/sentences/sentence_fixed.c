@@ -56,7 +56,7 @@ static bool reads(struct sim *sim, const struct words *words)
         return true;
 }
 
-static bool gets(struct sim *sim, const struct words *words)
+static bool gets_outcome(struct sim *sim, const struct words *words)
 {
         return strcmp(client_outcomes[worker_of(sim, words)->outcome], words->word) == 0;
 }
@@ -77,7 +77,7 @@ const struct sentence sentences_fixed[] = {
         { "C releases L by its token at node N", DO, releases },
         { "C renews L by its token at node N", DO, renews },
         { "C reads the time left of L at node N", DO, reads },
-        { "C gets W", UNTIL, gets },
+        { "C gets W", UNTIL, gets_outcome },
         { "C saw nearly # ms left", NOW, saw_left },
         { NULL, DO, NULL },
 };

@@ -14,7 +14,8 @@ static struct seen seen;
 
 static void append_named(struct store *store, uint64_t term, uint64_t index, const char *names)
 {
-        struct raft_entry *entry = entry_new(index, term, names ? LOCK_CHANGE_PREEMPT : RAFT_ENTRY_NOOP, names, "c", 1);
+        const uint8_t kind = names ? (uint8_t)LOCK_CHANGE_PREEMPT : (uint8_t)RAFT_ENTRY_NOOP;
+        struct raft_entry *entry = entry_new(index, term, kind, names, "c", 1);
         const struct raft_entry *one = entry;
 
         (void)store_write(store, &(struct store_batch){ .entries = &one, .entry_count = 1 });
