@@ -6,7 +6,7 @@ set -eu
 build=${BUILD:-build}
 allowed='__assert_fail abort free bcmp memcmp memmem memcpy memmove memset snprintf __snprintf_chk strcmp strlen strncmp strcpy strcspn strspn
 __memcpy_chk __memmove_chk __memset_chk __strcpy_chk __stack_chk_fail qsort bsearch _GLOBAL_OFFSET_TABLE_
-client_id_is_transient client_id_matches'
+client_id_is_transient client_id_matches hold_unit_parse'
 failed=0
 
 # What the rooms define themselves; of base only what is as pure as they are.

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/limits.h"
 
@@ -19,6 +20,9 @@
 #define HOLD_UNIT_BYTES (LIMIT_UNIT_BYTES + 1)
 /* The runtime directory of all hold units. It belongs to their user. */
 #define HOLD_UNIT_DIRECTORY "/run/dlock-hold"
+/* A list with only_services has each lock with waiters. With this after_token, the node may leave out those for which
+ * no hold unit waits. As no token is higher, the page begins with the lock behind "after". */
+#define HOLD_UNIT_LIST_TOKEN (UINT64_MAX - 1)
 
 /* service: without ".service". Returns unit. */
 const char *hold_unit_format(const char *service, char unit[HOLD_UNIT_BYTES]);

@@ -100,6 +100,7 @@ struct lock_table *lock_table_new(void)
         RB_INIT(&table->locks);
         RB_INIT(&table->waited);
         RB_INIT(&table->service_holds);
+        RB_INIT(&table->service_waits);
         RB_INIT(&table->clients);
         RB_INIT(&table->sessions);
         RB_INIT(&table->roll_calls);
@@ -155,6 +156,7 @@ struct lock_table *lock_table_free(struct lock_table *table)
                 free(session);
         }
         RB_FOREACH_SAFE(waiter, waiter_tree, &table->waiters, next_waiter) {
+                service_holds_forget_waiter(table, waiter);
                 lock_table_drop_waiter(table, waiter);
                 free(waiter);
         }
@@ -564,6 +566,7 @@ struct waiter_record *lock_table_add_waiter(struct lock_table *table, uint64_t i
                 waiter->further = alloc_zeroed(further.count, sizeof(waiter->further[0]));
         while (names_view_take(&further, &next))
                 stand_in(table, waiter, &waiter->further[waiter->further_count++], &next);
+        service_holds_enter_waiter(table, waiter);
         TAILQ_INSERT_TAIL(&session->waiters, waiter, in_session);
         session->held++;
         client->held++;

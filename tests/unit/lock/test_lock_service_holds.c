@@ -32,7 +32,18 @@ static const char *list_holds(const char *prefix)
         struct lock_view view = { .name = "", .token = UINT64_MAX };
         char *names = "";
 
-        while (lock_table_next_of_services(table, &prefix_name, &view))
+        while (lock_table_next_of_services_or_waited(table, &prefix_name, &view))
+                phrase_add(&names, " %s", view.name);
+        return names;
+}
+
+/* The same, but without the locks for which only others wait. */
+static const char *list_holds_for_services(void)
+{
+        struct lock_view view = { .name = "", .token = UINT64_MAX };
+        char *names = "";
+
+        while (lock_table_next_of_services(table, &(struct lock_name){ .size = 0 }, &view))
                 phrase_add(&names, " %s", view.name);
         return names;
 }
@@ -62,6 +73,30 @@ TEST(service_holds_and_locks_with_waiters_are_listed_by_name_also_after_a_restar
         ck_assert_str_eq(list_holds("f"), "");
         restart();
         ck_assert_str_eq(list_holds(""), expected);
+}
+
+TEST(a_foreign_hold_is_listed_for_services_only_while_a_hold_unit_waits_for_it)
+{
+        uint64_t tokens[26];
+
+        for (int letter = 'a'; letter <= 'z'; letter++) {
+                tokens[letter - 'a'] = hold("ann", phrase("%c", letter));
+                if (letter != 'm')
+                        (void)wait_for("bob", phrase("%c", letter));
+        }
+        (void)hold_as_unit(HOLD_UNIT, "n-service");
+        (void)make_as_unit(HOLD_UNIT, wait_of("unit", "c", 10000));
+        (void)make_as_unit(HOLD_UNIT, wait_of("unit", "m", 10000));
+        (void)make_as_unit(HOLD_UNIT, wait_of("unit", "z", 10000));
+        (void)make_as_unit(HOLD_UNIT "?", wait_of("doubted", "d", 10000));
+        ck_assert_str_eq(list_holds_for_services(), " c m n-service z");
+        restart();
+        ck_assert_str_eq(list_holds_for_services(), " c m n-service z");
+
+        /* The hold unit gets "m" while Bob waits, and passes it on to him. */
+        (void)wait_for("bob", "m");
+        (void)give_back("unit", "m", give_back("ann", "m", tokens['m' - 'a']));
+        ck_assert_str_eq(list_holds_for_services(), " c n-service z");
 }
 
 TEST(a_hold_is_listed_from_its_grant_until_its_release)
