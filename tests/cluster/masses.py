@@ -36,6 +36,18 @@ def acquire_many(client: wire.Connection, prefix: str, count: int, get_terms: Ca
     return tokens
 
 
+def wait_for_many(client: wire.Connection, prefix: str, count: int) -> None:
+    """Joins the queues of the locks that acquire_many has taken for another client."""
+    handles = new_handles()
+    for seq, first in enumerate(range(0, count, PART), 1):
+        bodies = [
+            wire.request_body(wire.PREEMPT, HOUR_MS, f"{prefix}-{number}", handle, seq, ttl_ms=HOUR_MS, wait=True)
+            for handle, number in zip(handles, range(first, count))
+        ]
+        for answer in pipelined(client, [(wire.PREEMPT, body) for body in bodies]):
+            assert answer.outcome == wire.WAITING, answer
+
+
 def add_services(node: Node, count: int) -> None:
     """They look healthy."""
     for number in range(count):

@@ -8,10 +8,10 @@ import wire
 from nodes import BUILD
 
 
-def ask_as_hold(node, client_id, lock, unit, ttl_ms=3600_000):
+def ask_as_hold(node, client_id, lock, unit, ttl_ms=3600_000, slots=0):
     """Acquires the lock or joins its queue, as that unit."""
     holder = b"\1" + wire.text8("") * 2 + wire.text8(unit) + struct.pack("<I", 0)
-    body = wire.request_body(wire.PREEMPT, wire.DEADLINE_MS, lock, os.urandom(16), 1, ttl_ms=ttl_ms, wait=True)
+    body = wire.request_body(wire.PREEMPT, wire.DEADLINE_MS, lock, os.urandom(16), 1, ttl_ms=ttl_ms, slots=slots, wait=True)
     with node.client(client_id) as client:
         client.ask(wire.PREEMPT, body[:-2] + struct.pack("<H", len(holder)) + holder, wire.RESULT)
 

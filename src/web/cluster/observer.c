@@ -91,7 +91,7 @@ struct cluster *cluster_free_observed(struct cluster *cluster)
         struct observer *observer = cluster_get_context(cluster);
         changes_free(observer->changes);
         for (size_t i = 0; i < VIEW_KINDS; i++)
-                view_clear(&observer->views[i]);
+                view_done(&observer->views[i]);
         free(observer);
         return cluster_free(cluster);
 }

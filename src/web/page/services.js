@@ -65,6 +65,5 @@ function showServices() {
     by('services-table').hidden = !services.services.length;
     show(by('services-table').tBodies[0], ...services.services.map(serviceRow));
     const notes = [...services.services.flatMap(remarks), ...services.drained.map(drainedLine)];
-    show(by('services-notes'), ...notes, ...services.incomplete
-        ? [element('p.small', 'There are very many locks, so a service that no host waits for may be missing.')] : []);
+    show(by('services-notes'), ...notes);
 }

@@ -9,7 +9,7 @@ from builds import last_dlockd
 from commands import tool
 from days import YEAR, Days
 from kinds import needs_history
-from masses import acquire_many, add_services
+from masses import acquire_many, add_services, wait_for_many
 from nodes import Cluster
 from screen import on_terminal
 from serving import Web
@@ -151,6 +151,17 @@ def test_services_and_top_find_their_few_locks_without_a_list_of_all():
         with web:
             listed, size = meter.measure(lambda: web.get("/v1/services"))
         assert [each["service"] for each in listed["services"]] == ["app0", "app1", "blocked"] and size < whole / 8, (listed, size)
+
+
+def test_the_list_of_services_reads_only_the_queues_in_which_a_hold_unit_waits():
+    with Cluster(0) as cluster, cluster.leader.client("waiter") as waiter:
+        meter = Meter(cluster)
+        fill(cluster, "a", 1100)
+        wait_for_many(waiter, "a", 1100)
+        ask_as_hold(cluster.leader, "standby", "a-999", "dlock-hold@blocked.service")
+        _, whole = meter.ask("list")
+        (listed,), size = meter.ask("services")
+        assert [each["service"] for each in listed["services"]] == ["blocked"] and size < whole / 20, (listed, size, whole)
 
 
 @needs_history
