@@ -23,9 +23,9 @@ void hold_record_write_unit(FILE *file, const struct hold_record_unit *unit)
 
 static bool parse_numbers(const char *line, struct hold_record *record)
 {
-        char token[24], deadline[24], margin[24], session[24] = "0";
+        char token[24], deadline[24], margin[24], session[24];
 
-        return sscanf(line, "%36s %23s %23s %23s %23s", record->client, token, deadline, margin, session) >= 4 &&
+        return sscanf(line, "%36s %23s %23s %23s %23s", record->client, token, deadline, margin, session) == 5 &&
                parse_u64(token, &record->token) && parse_u64(deadline, &record->deadline_ms) &&
                parse_u64(margin, &record->margin_ms) && parse_u64(session, &record->session);
 }

@@ -4,7 +4,7 @@
  * the deadline. After an upgrade, these programs also read the record that an older hold writes.
  *
  *   nginx                                          the lock
- *   CLIENT TOKEN DEADLINE_MS MARGIN_MS SESSION     version 1.0.0 may lack the session
+ *   CLIENT TOKEN DEADLINE_MS MARGIN_MS SESSION
  *   nginx.service /system.slice/nginx.service      a unit and its cgroup, or "-" for none
  *   wg.service /wg.service +by-command +no-daemon
  *

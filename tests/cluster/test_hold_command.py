@@ -153,7 +153,7 @@ def test_after_sigkill_what_is_left_is_done_by_finish():
             assert hold.end(signal.SIGTERM)[0] == 0
         assert ended(cluster, "--finish", "job", environment=dict(environment)) == (0, "", "")
         # Nor by a file that is none.
-        for text in ("", "\n\n", "job\n", "job\nx 1 2\n", "job\nclient 5 99999999999999999999999 1\n", "job\nclient 5 1 2\n", "x" * 70000, "job\nclient 5 1 1\nx.service ../..\n\0\n"):
+        for text in ("", "\n\n", "job\n", "job\nx 1 2\n", "job\nclient 5 99999999999999999999999 1 0\n", "job\nclient 5 1 2 0\n", "x" * 70000, "job\nclient 5 1 1 0\nx.service ../..\n\0\n"):
             (cluster.directory / "hold").write_text(text)
             assert ended(cluster, "--finish", "job", environment=dict(environment))[0] == 0, text
 

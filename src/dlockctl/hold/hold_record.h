@@ -19,8 +19,7 @@ struct hold;
 
 /* Replaces the record. Returns false after a message. */
 bool hold_write_record(const struct hold *hold);
-/* Fills hold->record and hold->bound. Returns false if the record is missing or damaged. A record of version 1.0.0 is
- * first moved to today's place. */
+/* Fills hold->record and hold->bound. Returns false if the record is missing or damaged. */
 bool hold_read_record(struct hold *hold);
 void hold_remove_record(const struct hold *hold);
 /* Kills the daemons that the record of a unit names, if there is one. */

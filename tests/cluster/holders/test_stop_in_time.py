@@ -152,10 +152,8 @@ def test_a_hold_renews_during_a_slow_look_and_releases_only_after_it_has_seen_th
         assert hold.end()[0] == 0 and not owner(cluster)
 
 
-def test_finish_finds_each_kind_of_record_and_releases_only_after_an_answer():
-    """Version 1.0.0 kept the record in a directory of the instance, or in the runtime directory itself."""
-    records = [("dlock-hold@a:b", "dlock-hold@a:b.hold"), (r"dlock-hold@web\x2ddb", r"dlock-hold@web\x2ddb.hold"),
-               (r"dlock-hold@web\x2ddb", r"web\x2ddb/hold"), ("dlock-hold@hold", "hold/hold"), ("app", "hold")]
+def test_finish_finds_the_record_of_its_unit_and_releases_only_after_an_answer():
+    records = [("dlock-hold@a:b", "dlock-hold@a:b.hold"), (r"dlock-hold@web\x2ddb", r"dlock-hold@web\x2ddb.hold")]
     with Cluster(followers=0) as cluster:
         for number, (unit, record) in enumerate(records):
             directory = cluster.directory / str(number)
