@@ -7,10 +7,9 @@ import socket
 
 import wire
 from asking import pipelined
-from builds import last_dlockd
 from commands import tool
 from dashboard import OVERPRINTS
-from kinds import needs_browser, needs_history
+from kinds import needs_browser
 from nodes import STEADY, Cluster, wait_until
 from screen import on_terminal
 from seen import seconds_after, seen_at_follower
@@ -202,21 +201,3 @@ def test_a_long_rule_breaks_no_word():
             page.resize(width)
             wait_until(lambda: page.run(OVERPRINTS) == [], "the table fits its card")
             assert page.run(broken_words) == [] and page.run("document.documentElement.scrollWidth") <= width, width
-
-
-@needs_history
-def test_a_leader_of_the_last_release_gets_no_question_that_it_does_not_know():
-    cluster = Cluster(followers=1, settings=STEADY)
-    cluster.leader.program = last_dlockd()
-    with cluster:
-        assert tool(cluster, "lock", "--ttl", "1h", "--lock-delay", "10min", "lost")[0] == tool(cluster, "lock", "--ttl", "1h", "x")[0] == 0
-        assert tool(cluster, "break", "--now", "--reason", "dead", "lost")[0] == 0
-        for node in cluster.nodes:
-            is_old, web = node is cluster.leader, Web(cluster)
-            web.environment["DLOCK_SERVER"] = node.address
-            with web:
-                unheld = web.get("/v1/unheld")
-                assert (unheld["incomplete"], unheld["count"]) == (is_old, 0 if is_old else 1), unheld
-                assert (web.get("/v1/locks/x")["holders"][0]["expires_ms"] is not None) == is_old
-                assert [each["condition"] for each in web.get("/v1/nodes")["nodes"]] == ["connected"] * 2
-        assert "malformed" not in cluster.leader.log(), cluster.leader.log()

@@ -7,9 +7,9 @@
 
 #define ALL_LOCKS NULL
 
-struct top_locks top_locks_make(struct top_server *server)
+struct top_locks top_locks_make(struct top_server *server, bool skips_ordinary)
 {
-        return (struct top_locks){ .server = server, .waited.by_waiters = true };
+        return (struct top_locks){ .skips_ordinary = skips_ordinary, .server = server, .waited.by_waiters = true };
 }
 
 static void forget_holds_unseen_since(struct top_locks *locks, const char *lock, unsigned round)

@@ -10,7 +10,7 @@
 
 #include "top_server.h"
 
-/* Only top_locks.c changes these fields, except the first. */
+/* Only top_locks.c changes these fields. */
 struct top_locks {
         bool skips_ordinary;       /* after the first page, the node leaves out what cannot be shown (lock/notable.h) */
         struct top_server *server; /* gets all requests */
@@ -26,7 +26,7 @@ struct top_locks {
         unsigned pages_left;            /* that may still be asked for in this round */
 };
 
-struct top_locks top_locks_make(struct top_server *server);
+struct top_locks top_locks_make(struct top_server *server, bool skips_ordinary);
 void top_locks_free(struct top_locks *locks);
 
 /* Begins to read at most pages_max pages, which must be 1 or more. */

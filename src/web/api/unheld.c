@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/alloc.h"
-#include "base/level.h"
 #include "format/line.h"
 #include "format/rule.h"
 #include "report/json.h"
@@ -138,39 +137,17 @@ static void ask_for_page(struct reading *reading, const char *after)
                 reading_free(reading);
 }
 
-/* An older node would close the connection, which all other reads share. */
-static bool may_ask_node(const struct cluster_view *view)
-{
-        const struct member *node = members_find(view->members, view->status->status->node);
-
-        return node && node->level >= LEVEL_UNHELD;
-}
-
-static void on_nodes(const struct cluster_view *view, void *context)
-{
-        struct server_request *request = context;
-
-        if (!view->status->status) {
-                outcome_answer(request, view->status);
-                return;
-        }
-
-        struct reading *reading = alloc_zeroed(1, sizeof(*reading));
-
-        *reading = (struct reading){ .request = request, .locks = json_object_new_array() };
-        (void)read_query(request, &reading->query); /* unheld_list() has checked it */
-        request->gone = on_client_left;
-        request->context = reading;
-        if (may_ask_node(view))
-                ask_for_page(reading, "");
-        else
-                answer_and_free(reading, /* is_complete= */ false);
-}
-
 void unheld_list(struct server_request *request)
 {
         struct query query;
 
-        if (read_query(request, &query))
-                outcome_look(request, VIEW_NODES, on_nodes);
+        if (!read_query(request, &query))
+                return;
+
+        struct reading *reading = alloc_zeroed(1, sizeof(*reading));
+
+        *reading = (struct reading){ .request = request, .query = query, .locks = json_object_new_array() };
+        request->gone = on_client_left;
+        request->context = reading;
+        ask_for_page(reading, "");
 }

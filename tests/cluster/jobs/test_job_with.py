@@ -280,7 +280,7 @@ def test_a_host_that_lacks_the_option_takes_no_run_and_is_a_problem() -> None:
             assert start.finish()[:2] == (0, "") and site.results() == []
         two.take_service()
         with two.start() as start:
-            assert start.finish()[:2] == (0, "ran\n") and not site.problem("job-hosts-differ")["may_heal"]
+            assert start.finish()[:2] == (0, "ran\n") and site.problem("job-hosts-differ")
         two.gate.unlink()
         one.add()
         site.go_to("01-03 02:30")

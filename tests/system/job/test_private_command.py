@@ -1,5 +1,5 @@
 """No other user finds the command of a job, in any place that systemd or dlock has (L38)."""
-from dlock import BUILD, NODES, debs, install, one_host, wait_for_voters
+from dlock import BUILD, NODES, debs, one_host, wait_for_voters
 from lab import Host, wait_until
 
 SECRET = "TOPSECRET"
@@ -49,10 +49,9 @@ def test_no_other_user_reads_a_command(labs) -> None:
     assert SECRET in host.out("dlockctl jobs blog::echo")
 
 
-def test_an_upgrade_hides_the_commands_of_1_10_and_they_still_run_after_a_downgrade(labs) -> None:
+def test_an_upgrade_hides_the_commands_of_1_10(labs) -> None:
     (host,) = labs.boot("a").hosts
-    old = BUILD / "released-1.10.0/build"
-    host.install_debs(debs(old))
+    host.install_debs(debs(BUILD / "released-1.10.0/build"))
     host.run(["systemctl", "start", *NODES])
     wait_for_voters(host, None, 3)
     host.run(["sh", "-ec", f"{{ {SET_UP} }} >/dev/null 2>&1"], bound=300)
@@ -63,19 +62,19 @@ def test_an_upgrade_hides_the_commands_of_1_10_and_they_still_run_after_a_downgr
     slow = host.start("dlockctl job run slow", bound=600)
     wait_until(lambda: host.ok("pgrep -f 'until.*run/g[o]'"), "the run")
 
-    host.push(*debs(names=["dlockctl"]), "/var/tmp/new.deb")
-    said = host.out("dpkg --force-depends -i /var/tmp/new.deb 2>&1; touch /run/go", bound=300)
+    for package in debs():
+        host.push(package, f"/var/tmp/new/{package.name}")
+    said = host.out("apt-get -q -y --no-install-recommends install /var/tmp/new/*.deb 2>&1", bound=300)
+    wait_for_voters(host, None, 3)
+    host.run("touch /run/go")
     assert said.count("dlockctl: warning") == 1 and "read the command of bare, because a drop-in empties" in said, said
     assert slow.wait() == 0 and host.ok("dlockctl job run bare")
     assert not find_secret(host) and run_all(host) == SEEN
     assert host.out("dlockctl job export | od -c") == exported
     assert "is unchanged" in host.out(["sh", "-c", f"{SET_UP.splitlines()[1]} 2>&1"])
 
-    host.push(*debs(old, names=["dlockctl"]), "/var/tmp/old.deb")
-    host.run("dpkg -i /var/tmp/old.deb && rm /var/tmp/seen && dlockctl job run plain && grep -x b /var/tmp/seen", bound=300)
-    install(host)
     host.run("apt-get -y purge dlockctl", bound=300)
     assert not host.out(f"grep -rsal -D skip {SECRET} /etc /run/dlock*", check=False)
 
 
-test_an_upgrade_hides_the_commands_of_1_10_and_they_still_run_after_a_downgrade.takes_long = True
+test_an_upgrade_hides_the_commands_of_1_10.takes_long = True
