@@ -54,7 +54,7 @@ enum lock_change_kind {
 
 /* The kind of an entry that sets a rule. Its body is a struct lock_rule, and not a change. */
 #define LOCK_RULE_ENTRY 20
-/* The kinds of the two entries in roll_call.h. They are no changes either, and need LEVEL_ROLL_CALL. */
+/* The kinds of the two entries in roll_call.h. They are no changes either. */
 #define LOCK_ROLL_CALL_ENTRY 25
 #define LOCK_RENEWALS_ENTRY 26
 

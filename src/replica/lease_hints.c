@@ -7,7 +7,6 @@
 
 #include "base/alloc.h"
 #include "base/cleanup.h"
-#include "base/level.h"
 #include "replica/internal.h"
 
 /* A renewal soon outdates a hint. */
@@ -28,7 +27,7 @@ void lease_hints_ask(struct replica *replica, const struct lock_name *lock, uint
         _cleanup_(bytes_done) struct bytes sessions = { 0 };
         struct lock_view hold = { .token = after_token };
 
-        if (leader == 0 || leader == raft_id(replica->raft) || raft_level_of(replica->raft, leader) < LEVEL_LEASE_HINTS)
+        if (leader == 0 || leader == raft_id(replica->raft))
                 return;
 
         for (size_t i = 0; i < LIMIT_PAGE_ROWS && lock_table_next_hold(replica->table, lock, hold.token, &hold); i++)

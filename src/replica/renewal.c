@@ -40,12 +40,6 @@ static void append_renewals(struct replica *replica)
         (void)raft_propose(replica->raft, LOCK_RENEWALS_ENTRY, body->data, body->size);
 }
 
-static bool may_append(const struct replica *replica)
-{
-        /* Below this level, the next leader may be an older program, which renews without an entry. */
-        return replica_may_decide(replica) && raft_configuration(replica->raft)->level >= LEVEL_ROLL_CALL;
-}
-
 static bool must_store_time(const struct replica *replica)
 {
         const uint64_t share_ms = (replica->now - replica->led_since) / TIME_ENTRY_SHARE;
@@ -57,14 +51,14 @@ static bool must_store_time(const struct replica *replica)
 
 void renewals_turn(struct replica *replica)
 {
-        while (question_head(replica, FOR_ENTRY) && may_append(replica))
+        while (question_head(replica, FOR_ENTRY) && replica_may_decide(replica))
                 append_renewals(replica);
 
-        if (replica->roll_call.is_wanted && may_append(replica)) {
+        if (replica->roll_call.is_wanted && replica_may_decide(replica)) {
                 replica->roll_call.index = raft_propose(replica->raft, LOCK_ROLL_CALL_ENTRY, NULL, 0);
                 replica->roll_call.is_wanted = false;
         }
         /* This entry renews nothing. A no-op would make all members exchange the sums of their tables. */
-        if (must_store_time(replica) && may_append(replica))
+        if (must_store_time(replica) && replica_may_decide(replica))
                 append_renewals(replica);
 }

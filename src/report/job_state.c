@@ -80,7 +80,7 @@ static bool is_only_alarm_test(const struct job *job)
         return job->run_count == 1 && text_after(job->name, RULE_ALARM) && text_after(job->note, NOTE_ALARM_TEST);
 }
 
-/* The newest run decides. But below LEVEL_TASKS, a run says nothing of a task until it has reported its end. */
+/* The newest run decides. But one from below LEVEL_TASKS tells of a task only if it has reported its end. */
 static bool is_task(const struct job *job)
 {
         if (job->schedule[0] != '\0')

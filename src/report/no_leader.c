@@ -95,7 +95,7 @@ const char *no_leader_find_old_voters(const struct members *members)
         if (names[0] == '\0')
                 return NULL;
         return phrase(
-                "These voters run a version before 1.9.0, which cannot work with this one: %s. "
+                "These voters run a version before 1.11.0, which cannot work with this one: %s. "
                 "Upgrade dlock-server on all hosts now",
                 names);
 }

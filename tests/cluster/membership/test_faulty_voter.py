@@ -166,7 +166,7 @@ def test_a_leader_that_stops_passes_a_faulty_voter_over() -> None:
 def test_a_follower_of_the_last_release_gets_the_refusals_and_its_transfer() -> None:
     cluster, disk = make_nodes()
     leader, old, victim = cluster.nodes
-    # A cluster that this version creates has a feature level that the last release lacks.
+    # A cluster that this version creates may have a feature level that the last release lacks.
     for node in cluster.nodes:
         node.program = last_dlockd()
     with cluster:

@@ -1,4 +1,4 @@
-"""Real nodes of releases before 1.9.0 meet this tree. It links with none of them, and goes on from all that they have stored (SAFETY.md M11)."""
+"""Real nodes of releases before 1.11.0 meet this tree. It links with none of them, and goes on from all that they have stored (SAFETY.md M11)."""
 import contextlib
 import json
 import socket
@@ -14,13 +14,13 @@ from rescues import dlockd
 from stranger import HELLO, REFUSAL, WELCOME, Link, hello, identity_of
 from workers import check_history, finish, run_load
 
-TOO_OLD = "a dlockd before 1.9.0 cannot work with one after 1.10.0"
+TOO_OLD = "a dlockd before 1.11.0 cannot work with one after 1.11.0"
 CREATED = "created a new cluster"
 HOUR_MS = 3_600_000
 
 
-def of_1_8():
-    return programs_of("1.8.0") / "dlockd"
+def of_1_10():
+    return programs_of("1.10.0") / "dlockd"
 
 
 def cluster_of(program):
@@ -118,7 +118,7 @@ def start_on_old_tails(program):
                 start_new(shortest)
                 start_new(early)
                 wait_for_grant(shortest, "with-two")
-                assert shortest.level() == 10
+                assert shortest.level() == 11
                 start_new(late)
                 wait_for_grants()
             # This node has no old disk. It replays the old entries from the first one on.
@@ -132,8 +132,13 @@ def start_on_old_tails(program):
 
 
 @takes_long
+def test_killed_nodes_of_1_10_0_go_on_from_different_logs():
+    start_on_old_tails(of_1_10())
+
+
+@takes_long
 def test_killed_nodes_of_1_8_0_go_on_from_different_logs():
-    start_on_old_tails(of_1_8())
+    start_on_old_tails(programs_of("1.8.0") / "dlockd")
 
 
 @takes_long
@@ -145,7 +150,7 @@ def test_killed_nodes_of_the_first_release_go_on_from_different_logs():
 
 def expect_advice_to_upgrade(cluster, node, old_nodes):
     def has_advice(text):
-        names = text.partition("These voters run a version before 1.9.0, which cannot work with this one: ")[2]
+        names = text.partition("These voters run a version before 1.11.0, which cannot work with this one: ")[2]
         return all(each.name in names for each in old_nodes) and "Upgrade dlock-server on all hosts" in names
 
     def problems():
@@ -166,14 +171,14 @@ def test_a_voter_counts_as_too_old_only_by_the_answer_at_its_address_and_until_i
                 return [fields[-1] for fields in client.links()]
         old.kill()
         with Link(leader.peer) as caller:
-            caller.socket.sendall(hello(HELLO, identity, old.name, level=9))
+            caller.socket.sendall(hello(HELLO, identity, old.name, level=10))
             assert caller.receive()[0] == REFUSAL
         assert marks() == ["-", "-"]
 
         with socket.create_server(("127.0.0.1", old.peer_port)) as server:
             server.settimeout(PATIENCE)
             with server.accept()[0] as connection:
-                connection.sendall(hello(WELCOME, identity, old.name, level=9))
+                connection.sendall(hello(WELCOME, identity, old.name, level=10))
                 expect_advice_to_upgrade(cluster, leader, [old])
         assert marks() == ["-", "too-old"]
         old.bring_up()
@@ -211,8 +216,8 @@ def upgrade_host_by_host(program):
 
 
 @takes_long
-def test_one_upgraded_host_leaves_a_cluster_of_1_8_0_running_and_names_the_remedy():
-    upgrade_host_by_host(of_1_8())
+def test_one_upgraded_host_leaves_a_cluster_of_1_10_0_running_and_names_the_remedy():
+    upgrade_host_by_host(of_1_10())
 
 
 @takes_long
@@ -223,8 +228,8 @@ def test_one_upgraded_host_leaves_a_cluster_of_the_first_release_running_and_nam
 # --- an old cluster still counts ---
 
 @takes_long
-def test_a_working_cluster_of_1_8_0_is_seen_by_a_recovery_and_by_an_empty_node():
-    with cluster_of(of_1_8()) as cluster:
+def test_a_working_cluster_of_1_10_0_is_seen_by_a_recovery_and_by_an_empty_node():
+    with cluster_of(of_1_10()) as cluster:
         leader = cluster.leader
         leader.stop()
         leader.program = DLOCKD

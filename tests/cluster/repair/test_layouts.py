@@ -1,4 +1,4 @@
-"""The table of the locks has two layouts (S7). Each works with this version and with 1.9.0, and a wrong index is built anew (U10)."""
+"""The table of the locks has two layouts (S7). Both work, and a wrong index is built anew (U10)."""
 import itertools
 import random
 
@@ -72,47 +72,39 @@ def send_snapshot(cluster, sender, receiver, chance):
     wait_for_equal_rows(cluster.nodes)
 
 
-def check_snapshots(cluster, programs, chance):
-    """The first two nodes have different layouts. Each sends the other a snapshot, with each pair of programs."""
+def check_snapshots(cluster, chance):
+    """The first two nodes have different layouts. Each sends the other a snapshot."""
     pair = cluster.nodes[:2]
     layouts = [layout_of(node) for node in pair]
     assert sorted(layouts) == [APPENDED, BY_NAME], layouts
-    for chosen in itertools.product(programs, repeat=2):
-        for node, program in zip(pair, chosen):
-            restart(node, program)
-        for sender, receiver in itertools.permutations(pair):
-            send_snapshot(cluster, sender, receiver, chance)
-            assert held_by(restart(receiver, receiver.program)) == held_by(sender)
+    for sender, receiver in itertools.permutations(pair):
+        send_snapshot(cluster, sender, receiver, chance)
+        assert held_by(restart(receiver, DLOCKD)) == held_by(sender)
     assert [layout_of(node) for node in pair] == layouts
     assert not any("damaged" in node.log() for node in cluster.nodes)
 
 
-def check_rescues(cluster, programs, chance):
-    """Each program restores a backup that each program has made of the only node. Then it salvages that database."""
+def check_rescues(cluster, chance):
+    """This version backs up the only node, and restores it. Then it salvages that database."""
     node = cluster.leader
     layout = layout_of(node)
     change_locks(node, chance)
     wait_for_base(node)
     held = held_by(node)
-    files = []
-    for program in programs:
-        restart(node, program)
-        files.append(backup(cluster, f"backup-{len(files)}"))
-    for file, program in itertools.product(files, programs):
-        node.program = program
-        begin_anew(node, file)
-        assert (held_by(node), layout_of(node)) == (held, layout)
-        change_locks(node, chance)
-        wait_for_base(node)
-        before = held_by(node)
-        node.stop()
-        assert edit(node.data / "dlock.db", "UPDATE log SET kind = 'qreempt' WHERE idx = (SELECT min(idx) FROM log)") == 1
-        said = len(node.log())
-        assert held_by(node.bring_up()) == before and SALVAGED in node.log()[said:]
-        assert layout_of(node) == (APPENDED if program == DLOCKD else BY_NAME)
-        change_locks(node, chance)
-        changed = held_by(node)
-        assert held_by(restart(node, program)) == changed
+    restart(node, DLOCKD)
+    begin_anew(node, backup(cluster, "backup"))
+    assert (held_by(node), layout_of(node)) == (held, layout)
+    change_locks(node, chance)
+    wait_for_base(node)
+    before = held_by(node)
+    node.stop()
+    assert edit(node.data / "dlock.db", "UPDATE log SET kind = 'qreempt' WHERE idx = (SELECT min(idx) FROM log)") == 1
+    said = len(node.log())
+    assert held_by(node.bring_up()) == before and SALVAGED in node.log()[said:]
+    assert layout_of(node) == APPENDED
+    change_locks(node, chance)
+    changed = held_by(node)
+    assert held_by(restart(node, DLOCKD)) == changed
 
 
 def test_both_layouts_send_and_receive_snapshots():
@@ -120,7 +112,7 @@ def test_both_layouts_send_and_receive_snapshots():
         cluster.followers[0].stop()
         order_by_name(cluster.followers[0])
         cluster.followers[0].bring_up()
-        check_snapshots(cluster, [DLOCKD], random.Random(1))
+        check_snapshots(cluster, random.Random(1))
 
 
 def test_both_layouts_are_backed_up_restored_and_salvaged():
@@ -131,22 +123,16 @@ def test_both_layouts_are_backed_up_restored_and_salvaged():
                 order_by_name(cluster.leader)
                 cluster.leader.bring_up()
             assert layout_of(cluster.leader) == layout
-            check_rescues(cluster, [DLOCKD], random.Random(2))
+            check_rescues(cluster, random.Random(2))
 
 
 @takes_long
-def test_1_9_0_and_this_version_use_the_databases_of_each_other_until_all_are_upgraded():
-    programs = [programs_of("1.9.0") / "dlockd", DLOCKD]
-    cluster = Cluster(settings=SETTINGS)
-    # The third node keeps the cluster at the feature level of 1.9.0.
-    cluster.leader.program = cluster.nodes[2].program = programs[0]
-    with cluster:
-        check_snapshots(cluster, programs, random.Random(3))
+def test_a_database_of_1_9_0_is_backed_up_restored_and_salvaged():
     cluster = Cluster(followers=0)
-    cluster.leader.program = programs[0]
+    cluster.leader.program = programs_of("1.9.0") / "dlockd"
     with cluster:
         assert layout_of(cluster.leader) == BY_NAME
-        check_rescues(cluster, [DLOCKD], random.Random(4))
+        check_rescues(cluster, random.Random(4))
 
 
 def flip_name(node, kind):

@@ -254,9 +254,9 @@ test_dumps_follow_the_primary_of_a_replicated_postgresql.takes_long = True
 
 
 @layer.needs("servers")
-def test_a_job_follows_a_service_that_1_10_has_set_up(labs) -> None:
+def test_a_job_follows_a_service_that_1_11_has_set_up(labs) -> None:
     """The upgrade restarts nothing, so the running service must get all that the job needs."""
-    lab, hosts = service_hosts(labs, packages=debs(BUILD / "released-1.10.0/build", WITH_WEB))
+    lab, hosts = service_hosts(labs, packages=debs(BUILD / "released-1.11.0/build", WITH_WEB))
     app = POSTGRES._replace(name="app")
     with shared_disk(lab):
         hosts[0].run(f"mkfs.ext4 -q {DISK}")
@@ -287,7 +287,7 @@ def test_a_job_follows_a_service_that_1_10_has_set_up(labs) -> None:
         holder.run("dlockctl service stop app")
 
 
-test_a_job_follows_a_service_that_1_10_has_set_up.takes_long = True
+test_a_job_follows_a_service_that_1_11_has_set_up.takes_long = True
 
 
 def test_a_due_time_that_passes_during_a_late_run_gets_its_own_run(labs) -> None:
