@@ -21,7 +21,7 @@
         DO(sd_bus_message_exit_container) DO(sd_bus_message_read) DO(sd_bus_message_skip) \
         DO(sd_bus_message_unref) DO(sd_bus_open_system) DO(sd_bus_open_user) DO(sd_bus_path_encode) \
         DO(sd_bus_process) DO(sd_bus_wait) DO(sd_pid_get_slice) DO(sd_pid_get_user_slice) \
-        DO(sd_bus_new) DO(sd_bus_set_address) DO(sd_bus_start)
+        DO(sd_bus_new) DO(sd_bus_set_address) DO(sd_bus_start) DO(sd_bus_error_free)
 /* clang-format on */
 
 struct libsystemd {

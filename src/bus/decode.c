@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/cleanup.h"
 
 #define AUTO_RESTART "auto-restart"
@@ -181,6 +182,47 @@ int decode_unit(sd_bus_message *reply, struct unit *unit, const char **ret_name)
         unit->is_start_job = strcmp(job, "start") == 0;
         unit->is_stop_job = strcmp(job, "stop") == 0 || strcmp(job, "restart") == 0;
         return 0;
+}
+
+/* --- lists of processes and of jobs --- */
+
+/* A process has its cgroup, its number and its command line. */
+#define PROCESS_TYPE "(sus)"
+/* A job has its id, its unit, its type and its state, and then the paths of the job and of the unit. */
+#define JOB_TYPE "(usssoo)"
+
+int decode_has_process(sd_bus_message *reply, bool (*accepts)(const char *command_line))
+{
+        int r = libsystemd.sd_bus_message_enter_container(reply, SD_BUS_TYPE_ARRAY, PROCESS_TYPE);
+
+        while (r > 0) {
+                const char *command_line;
+
+                r = libsystemd.sd_bus_message_read(reply, PROCESS_TYPE, NULL, NULL, &command_line);
+                if (r > 0 && accepts(command_line))
+                        return 1;
+        }
+        return r;
+}
+
+int decode_jobs(sd_bus_message *reply, struct systemd_jobs *jobs)
+{
+        int r = libsystemd.sd_bus_message_enter_container(reply, SD_BUS_TYPE_ARRAY, JOB_TYPE);
+
+        while (r > 0) {
+                struct systemd_job job = {};
+                const char *unit, *type, *state;
+
+                r = libsystemd.sd_bus_message_read(reply, JOB_TYPE, &job.id, &unit, &type, &state, NULL, NULL);
+                if (r <= 0)
+                        break; /* 0 is the end of the list */
+                (void)snprintf(job.unit, sizeof(job.unit), "%s", unit);
+                job.is_stop = strcmp(type, "stop") == 0;
+                job.is_running = strcmp(state, "running") == 0;
+                jobs->all = alloc_resized(jobs->all, jobs->count + 1, sizeof(job));
+                jobs->all[jobs->count++] = job;
+        }
+        return r;
 }
 
 /* --- a signal --- */

@@ -4,6 +4,7 @@
  * functions return -errno, which ends up in systemd->error. */
 #include "systemd.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <string.h>
 
@@ -59,11 +60,20 @@ static uint64_t find_end_us(const struct systemd *systemd, uint64_t now_us)
         return systemd->end_us != 0 ? MIN(end_us, systemd->end_us) : end_us;
 }
 
+static void empty_queue(sd_bus *bus)
+{
+        while (libsystemd.sd_bus_process(bus, nullptr) > 0) {
+        }
+}
+
 /* Opens the connection if necessary. Returns the sticky error if there is one. */
 static int connect_bus(struct systemd *systemd)
 {
         if (systemd->error)
                 return systemd->error;
+        /* systemd sends all its signals to its own socket, unasked. They would pile up. */
+        if (systemd->bus && systemd->is_direct)
+                empty_queue(systemd->bus);
         /* If the bus was restarted, the old connection is closed. Drop it, and open a new one. */
         if (systemd->bus && libsystemd.sd_bus_is_open(systemd->bus) <= 0)
                 systemd_done(systemd);
@@ -129,8 +139,10 @@ static int call_and_work(struct systemd *systemd, sd_bus_message *call, uint64_t
         return r;
 }
 
-/* Sends a message from new_call, and waits for the reply. ret_reply may be NULL. */
-static int send_call(struct systemd *systemd, sd_bus_message *call, sd_bus_message **ret_reply)
+/* Sends a message from new_call, and waits for the reply. The last two arguments may be NULL. *ret_refusal gets the
+ * name of an error, unless systemd->meanwhile is set. */
+static int exchange(struct systemd *systemd, sd_bus_message *call, sd_bus_error *ret_refusal,
+                    sd_bus_message **ret_reply)
 {
         uint64_t now_us = bus_now_us(), end_us = find_end_us(systemd, now_us);
 
@@ -138,7 +150,12 @@ static int send_call(struct systemd *systemd, sd_bus_message *call, sd_bus_messa
                 return -ETIMEDOUT;
         if (systemd->meanwhile)
                 return call_and_work(systemd, call, end_us, ret_reply);
-        return libsystemd.sd_bus_call(systemd->bus, call, end_us - now_us, NULL, ret_reply);
+        return libsystemd.sd_bus_call(systemd->bus, call, end_us - now_us, ret_refusal, ret_reply);
+}
+
+static int send_call(struct systemd *systemd, sd_bus_message *call, sd_bus_message **ret_reply)
+{
+        return exchange(systemd, call, /* ret_refusal= */ nullptr, ret_reply);
 }
 
 /* Sends a call whose reply does not matter. Only a timeout is an error. If systemd refuses a command, the caller
@@ -167,8 +184,7 @@ int systemd_take_signals(struct systemd *systemd)
 {
         if (!systemd->followed)
                 return -1;
-        while (libsystemd.sd_bus_process(systemd->bus, NULL) > 0) {
-        }
+        empty_queue(systemd->bus);
         return libsystemd.sd_bus_get_fd(systemd->bus);
 }
 
@@ -313,6 +329,73 @@ size_t systemd_list_units(struct systemd *systemd, const char *pattern, struct u
         return count;
 }
 
+bool systemd_has_process(struct systemd *systemd, const char *unit, bool (*accepts)(const char *command_line))
+{
+        _cleanup_message_ sd_bus_message *call = nullptr, *reply = nullptr;
+        int r = new_call(systemd, "GetUnitProcesses", &call);
+
+        if (r >= 0)
+                r = libsystemd.sd_bus_message_append(call, "s", unit);
+        if (r >= 0)
+                r = send_call(systemd, call, &reply);
+        if (r >= 0)
+                r = decode_has_process(reply, accepts);
+        if (r < 0)
+                systemd->error = r;
+        return r > 0;
+}
+
+/* --- reading the jobs --- */
+
+struct systemd_jobs systemd_list_jobs(struct systemd *systemd)
+{
+        _cleanup_message_ sd_bus_message *call = nullptr, *reply = nullptr;
+        struct systemd_jobs jobs = {};
+        int r = new_call(systemd, "ListJobs", &call);
+
+        if (r >= 0)
+                r = send_call(systemd, call, &reply);
+        if (r >= 0)
+                r = decode_jobs(reply, &jobs);
+        if (r < 0)
+                systemd->error = r;
+        return jobs;
+}
+
+static void free_refusal(sd_bus_error *refusal)
+{
+        if (refusal->name)
+                libsystemd.sd_bus_error_free(refusal);
+}
+
+struct systemd_jobs systemd_list_jobs_behind(struct systemd *systemd, uint32_t job)
+{
+        _cleanup_message_ sd_bus_message *call = nullptr, *reply = nullptr;
+        _cleanup_(free_refusal) sd_bus_error refusal = SD_BUS_ERROR_NULL;
+        struct systemd_jobs jobs = {};
+        int r = new_call(systemd, "GetJobAfter", &call);
+
+        assert(!systemd->meanwhile);
+        if (r >= 0)
+                r = libsystemd.sd_bus_message_append(call, "u", job);
+        if (r >= 0)
+                r = exchange(systemd, call, &refusal, &reply);
+        if (r >= 0)
+                r = decode_jobs(reply, &jobs);
+
+        const bool has_ended = refusal.name && strcmp(refusal.name, BUS_SYSTEMD ".NoSuchJob") == 0;
+
+        if (r < 0 && !has_ended)
+                systemd->error = r;
+        return jobs;
+}
+
+void systemd_jobs_done(struct systemd_jobs *jobs)
+{
+        free(jobs->all);
+        *jobs = (struct systemd_jobs){};
+}
+
 /* --- actions --- */
 
 /* "mode" says what happens to conflicting jobs: see --job-mode in systemctl(1). */
@@ -382,6 +465,44 @@ void systemd_cancel(struct systemd *systemd, uint32_t job)
                 r = libsystemd.sd_bus_message_append(call, "u", job);
         if (r >= 0)
                 r = send_command(systemd, call);
+        if (r < 0)
+                systemd->error = r;
+}
+
+/* --- actions that must not be refused --- */
+
+static void require_job(struct systemd *systemd, const char *method, const char *unit)
+{
+        _cleanup_message_ sd_bus_message *call = nullptr;
+        int r = new_call(systemd, method, &call);
+
+        if (r >= 0)
+                r = libsystemd.sd_bus_message_append(call, "ss", unit, "fail");
+        if (r >= 0)
+                r = send_call(systemd, call, nullptr);
+        if (r < 0)
+                systemd->error = r;
+}
+
+void systemd_require_start(struct systemd *systemd, const char *unit)
+{
+        require_job(systemd, "StartUnit", unit);
+}
+
+void systemd_require_restart(struct systemd *systemd, const char *unit)
+{
+        require_job(systemd, "TryRestartUnit", unit);
+}
+
+void systemd_require_kill(struct systemd *systemd, const char *unit, int signal_number)
+{
+        _cleanup_message_ sd_bus_message *call = nullptr;
+        int r = new_call(systemd, "KillUnit", &call);
+
+        if (r >= 0)
+                r = libsystemd.sd_bus_message_append(call, "ssi", unit, "main", signal_number);
+        if (r >= 0)
+                r = send_call(systemd, call, nullptr);
         if (r < 0)
                 systemd->error = r;
 }

@@ -26,6 +26,19 @@ struct systemd {
         uint64_t meanwhile_us; /* when it runs next; 0: 50 ms after the next call begins */
 };
 
+/* A start or a stop that systemd has queued. */
+struct systemd_job {
+        uint32_t id;
+        char unit[UNIT_NAME_BYTES];
+        bool is_stop;
+        bool is_running; /* false: it waits for other jobs, or for systemd to get to it */
+};
+
+struct systemd_jobs {
+        struct systemd_job *all;
+        size_t count;
+};
+
 /* Clears the error, so that calls work again. If there was an error, it also closes the connection, and the next call
  * opens a new one. A connection that follows units stays open after a timeout. */
 void systemd_retry(struct systemd *systemd);
@@ -47,6 +60,14 @@ void systemd_get_units(struct systemd *systemd, struct unit *units, size_t count
 /* Lists the units whose names match the pattern, and returns their number. It lists only units whose LoadState is
  * "loaded" or "bad-setting", so masked and missing units are left out. The caller frees *ret_units. */
 size_t systemd_list_units(struct systemd *systemd, const char *pattern, struct unit **ret_units);
+/* Returns true if the function accepts the command line of one of the unit's processes. */
+bool systemd_has_process(struct systemd *systemd, const char *unit, bool (*accepts)(const char *command_line));
+
+/* The caller frees the results of these two with systemd_jobs_done. */
+struct systemd_jobs systemd_list_jobs(struct systemd *systemd);
+/* Lists the jobs that wait directly for this one. The list is empty if that job has ended. "meanwhile" must be NULL. */
+struct systemd_jobs systemd_list_jobs_behind(struct systemd *systemd, uint32_t job);
+void systemd_jobs_done(struct systemd_jobs *jobs);
 
 /* Asks systemd to send a signal for each change of this unit, unless that has been done on this connection. The caller
  * must then call systemd_take_signals regularly, or the signals pile up.
@@ -61,7 +82,7 @@ int systemd_take_signals(struct systemd *systemd);
 void systemd_reload(struct systemd *systemd);
 
 /* The functions below send a command to systemd, and do not wait until the unit has changed its state. systemd refuses
- * a start that would cancel a pending stop. */
+ * a start that would cancel a pending stop. A refusal is no error, so the caller must look at the unit again. */
 void systemd_start(struct systemd *systemd, const char *unit);
 void systemd_stop(struct systemd *systemd, const char *unit);
 /* Stops the unit without regard to dependencies: it waits for no other unit, and stops no other unit. */
@@ -69,3 +90,10 @@ void systemd_stop_now(struct systemd *systemd, const char *unit);
 void systemd_restart(struct systemd *systemd, const char *unit);
 void systemd_reset_failed(struct systemd *systemd, const char *unit);
 void systemd_cancel(struct systemd *systemd, uint32_t job);
+
+/* For these three, a refusal is an error too. systemd refuses a job if another one is in its way. */
+void systemd_require_start(struct systemd *systemd, const char *unit);
+/* A unit that is stopped stays so. */
+void systemd_require_restart(struct systemd *systemd, const char *unit);
+/* Sends a signal to the main process of a service. */
+void systemd_require_kill(struct systemd *systemd, const char *unit, int signal_number);

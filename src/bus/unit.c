@@ -3,7 +3,9 @@
 #include <signal.h>
 #include <string.h>
 
+#include "base/os/clock.h"
 #include "base/parse.h"
+#include "base/text.h"
 #include "systemd.h"
 
 bool unit_has(struct systemd *systemd, const char *unit, const char *property, const char *value)
@@ -34,6 +36,13 @@ uint64_t unit_get_off_at_ms(struct systemd *systemd, const char *unit)
         return unit_get_number(systemd, unit, "InactiveEnterTimestampMonotonic") / 1000;
 }
 
+uint64_t unit_get_age_ms(struct systemd *systemd, const char *unit)
+{
+        const uint64_t begun_at_ms = unit_get_number(systemd, unit, "InactiveExitTimestampMonotonic") / 1000;
+
+        return clock_monotonic_ms() - begun_at_ms;
+}
+
 bool unit_is_kind(const char *unit, const char *suffix)
 {
         const char *dot = strrchr(unit, '.');
@@ -53,6 +62,13 @@ bool unit_is_off_now(struct systemd *systemd, const char *name)
         (void)snprintf(unit.name, sizeof(unit.name), "%s", name);
         systemd_get_units(systemd, &unit, 1);
         return unit_is_off(&unit);
+}
+
+bool unit_is_up_now(struct systemd *systemd, const char *name)
+{
+        _cleanup_free_ char *state = systemd_get(systemd, name, "ActiveState");
+
+        return TEXT_IS_ONE_OF(state, "active", "reloading");
 }
 
 bool unit_has_type(struct systemd *systemd, const char *unit, const char *type)

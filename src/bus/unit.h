@@ -42,12 +42,16 @@ uint64_t unit_get_number(struct systemd *systemd, const char *unit, const char *
  * CLOCK_MONOTONIC. It is 0 if that has never happened, or after an error. */
 uint64_t unit_get_active_at_ms(struct systemd *systemd, const char *unit);
 uint64_t unit_get_off_at_ms(struct systemd *systemd, const char *unit);
+/* Returns the time since the last start of the unit began. */
+uint64_t unit_get_age_ms(struct systemd *systemd, const char *unit);
 /* Returns true if the unit's name has this suffix, such as ".mount". */
 bool unit_is_kind(const char *unit, const char *suffix);
 /* Returns true if the unit is inactive or failed. */
 bool unit_is_off(const struct unit *unit);
 /* Asks systemd whether the named unit is off. Returns false if there is no answer. */
 bool unit_is_off_now(struct systemd *systemd, const char *name);
+/* Asks systemd whether the named unit is up. Returns false while it starts, stops or waits for its restart. */
+bool unit_is_up_now(struct systemd *systemd, const char *name);
 /* Returns true if the unit is a service with this Type=, such as "oneshot". */
 bool unit_has_type(struct systemd *systemd, const char *unit, const char *type);
 /* Returns true for a oneshot service without RemainAfterExit=, such as a backup. It is normal for such a unit to be

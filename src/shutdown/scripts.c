@@ -1,6 +1,7 @@
 #include "shutdown/scripts.h"
 
 #include "base/cleanup.h"
+#include "base/text.h"
 #include "shutdown/new_locks.h"
 
 /* A script has this time to ask for a lock. */
@@ -18,29 +19,28 @@ struct running {
         uint64_t youngest_ms, oldest_ms;
 };
 
-static int examine_running(struct manager *manager, const struct manager_jobs *scripts, struct running *ret_running)
+static bool is_systemctl(const char *command_line)
+{
+        return text_after(command_line, "systemctl ") || text_after(command_line, "/bin/systemctl ") ||
+               text_after(command_line, "/usr/bin/systemctl ");
+}
+
+static struct running examine_running(struct systemd *systemd, const struct systemd_jobs *scripts)
 {
         struct running running = { .youngest_ms = UINT64_MAX };
 
         for (size_t i = 0; i < scripts->count; i++) {
-                uint64_t age_ms = 0;
-
                 if (!scripts->all[i].is_running)
                         continue;
 
-                int r = manager_get_age(manager, scripts->all[i].unit, &age_ms);
-                if (r >= 0)
-                        r = manager_runs_systemctl(manager, scripts->all[i].unit);
-                if (r < 0)
-                        return r;
+                const uint64_t age_ms = unit_get_age_ms(systemd, scripts->all[i].unit);
 
                 running.count++;
-                running.in_systemctl += r > 0;
+                running.in_systemctl += systemd_has_process(systemd, scripts->all[i].unit, is_systemctl);
                 running.youngest_ms = MIN(running.youngest_ms, age_ms);
                 running.oldest_ms = MAX(running.oldest_ms, age_ms);
         }
-        *ret_running = running;
-        return 0;
+        return running;
 }
 
 static bool may_use_dlock(const struct running *running, size_t script_count, uint64_t waited_ms)
@@ -58,18 +58,17 @@ static bool may_use_dlock(const struct running *running, size_t script_count, ui
         return has_script_to_come || new_locks_may_exist(MAX(running->oldest_ms, waited_ms + HEAD_START_MS));
 }
 
-int scripts_need_dlock(struct scripts_wait *wait, struct manager *manager, const struct manager_jobs *scripts,
-                       uint64_t waited_ms)
+bool scripts_need_dlock(struct scripts_wait *wait, struct systemd *systemd, const struct systemd_jobs *scripts,
+                        uint64_t waited_ms)
 {
-        struct running running;
-        const int r = examine_running(manager, scripts, &running);
+        const struct running running = examine_running(systemd, scripts);
 
-        if (r < 0)
-                return r;
+        if (systemd->error)
+                return true;
 
         if (may_use_dlock(&running, scripts->count, waited_ms)) {
                 wait->is_needless = false;
-                return 1;
+                return true;
         }
         if (!wait->is_needless)
                 *wait = (struct scripts_wait){ .is_needless = true, .needless_since_ms = waited_ms };

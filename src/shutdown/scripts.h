@@ -5,7 +5,7 @@
  * on only while this host has a new lock (SAFETY.md M12). */
 #pragma once
 
-#include "shutdown/manager.h"
+#include "bus/systemd.h"
 
 /* It begins as zero. */
 struct scripts_wait {
@@ -14,6 +14,6 @@ struct scripts_wait {
 };
 
 /* "scripts" has the start job of each script that has not ended, and at least one. waited_ms is the time since this
- * program began. Returns 1 if dlock must run on, 0 if it must stop, or -errno. */
-int scripts_need_dlock(struct scripts_wait *wait, struct manager *manager, const struct manager_jobs *scripts,
-                       uint64_t waited_ms);
+ * program began. Returns true if dlock must run on, and also if systemd->error is set. */
+bool scripts_need_dlock(struct scripts_wait *wait, struct systemd *systemd, const struct systemd_jobs *scripts,
+                        uint64_t waited_ms);
