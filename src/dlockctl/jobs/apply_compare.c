@@ -8,6 +8,7 @@
 #include "env_file.h"
 #include "hosts.h"
 #include "table/way_back.h"
+#include "unit_file.h"
 #include "units.h"
 
 struct declaration apply_read_job(const struct tool *tool, const struct apply_step *step)
@@ -15,7 +16,7 @@ struct declaration apply_read_job(const struct tool *tool, const struct apply_st
         const char *name = step->setup.name;
         struct declaration declaration = { .setup = &step->setup };
 
-        declaration.has_same_timer = units_have_text(job_unit_path(name, "timer"), step->timer_text);
+        declaration.has_same_timer = unit_file_has_text(job_unit_path(name, "timer"), step->timer_text);
         declaration.has_same_service = units_have_service(&step->setup, step->service_text);
         declare_read(tool, &declaration);
 
@@ -41,7 +42,7 @@ static bool needs_update(const struct tool *tool, const struct declaration *decl
 {
         const struct job_setup *setup = declaration->setup;
         const char *timer = job_unit(setup->name, "timer");
-        const bool is_enabled = access(phrase(UNITS_TIMER_LINKS "%s", timer), F_OK) == 0;
+        const bool is_enabled = access(phrase(UNIT_FILE_TIMER_LINKS "%s", timer), F_OK) == 0;
         const bool is_stopped = strstr(stopped_timers, phrase("%s ", timer)) != NULL;
 
         if (!is_enabled || is_stopped)
@@ -54,7 +55,7 @@ static bool needs_update(const struct tool *tool, const struct declaration *decl
         if (setup->table && setup->variables.count == 0)
                 return env_file_exists_in_table(setup->name);
 
-        return !units_have_text(env_file_path_of(setup), env_file_compose(&setup->variables));
+        return !unit_file_has_text(env_file_path_of(setup), env_file_compose(&setup->variables));
 }
 
 /* It reads every job, even a new one, because that also checks that the cluster can take the job. */

@@ -15,7 +15,7 @@
 #include "base/text.h"
 #include "env_file.h"
 #include "exec_words.h"
-#include "units.h"
+#include "unit_file.h"
 #include "variables_file.h"
 
 /* systemd takes the path for a pattern, and would drop a backslash. No unit has a "+" in its name. */
@@ -39,7 +39,7 @@ const char *command_file_path(const struct job_setup *setup)
 
 const char *command_file_compose(const struct job_setup *setup)
 {
-        const char *header = setup->is_applied ? UNITS_APPLY_HEADER : UNITS_ADD_HEADER;
+        const char *header = setup->is_applied ? UNIT_FILE_APPLY_HEADER : UNIT_FILE_ADD_HEADER;
         char *value = "";
 
         for (const char *words = setup->exec_words; *words != '\0';)
@@ -56,7 +56,7 @@ void command_file_write(const struct job_setup *setup)
 {
         PHRASE_SCOPE;
 
-        units_write(command_file_path(setup), command_file_compose(setup), /* is_private= */ true);
+        unit_file_write(command_file_path(setup), command_file_compose(setup), /* is_private= */ true);
 }
 
 glob_t command_file_list(void)
@@ -73,7 +73,7 @@ void command_file_delete_others(const glob_t *files, const char *job_name, const
 
         for (size_t i = 0; i < files->gl_pathc; i++)
                 if (text_after(files->gl_pathv[i], prefix) && strcmp(files->gl_pathv[i], kept) != 0)
-                        units_write(files->gl_pathv[i], /* text= */ NULL, /* is_private= */ false);
+                        unit_file_write(files->gl_pathv[i], /* text= */ NULL, /* is_private= */ false);
 }
 
 /* Returns the value of the assignment that follows the header, or NULL if that sets another variable. */

@@ -7,14 +7,14 @@
 
 #include "base/os/file.h"
 #include "dlockctl/alarm/alarm.h"
-#include "units.h"
+#include "unit_file.h"
 
 /* It runs at each start of a job, as the job's user. So it looks at files, and does not ask systemd. */
 bool failure_mail_has_alarm(void)
 {
         _cleanup_(globfree) glob_t found = { 0 };
 
-        return file_may_exist(UNITS_TIMER_LINKS ALARM_TIMER) &&
+        return file_may_exist(UNIT_FILE_TIMER_LINKS ALARM_TIMER) &&
                glob(alarm_config_path(ALARM_PROGRAMS, "*"), 0, NULL, &found) == 0;
 }
 

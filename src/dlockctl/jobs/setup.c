@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "dlockctl/lease/times.h"
 #include "dlockctl/options.h"
+#include "exec_words.h"
 
 uint32_t job_hash_command(const struct job_setup *setup)
 {
@@ -16,6 +17,24 @@ uint32_t job_hash_command(const struct job_setup *setup)
         if (setup->options.with)
                 hash = hash_text(hash, setup->options.with);
         return hash ?: 1;
+}
+
+const char *job_format_shell_line(const struct job_setup *setup)
+{
+        const char *shell = crontab_get(&setup->variables, "SHELL") ?: CRONTAB_SHELL;
+        const char *words = setup->exec_words;
+        const char *program = exec_words_take(&words);
+        const char *rest = text_after(words, "\"-c\" ");
+
+        if (strcmp(program, shell) == 0 && rest) {
+                const char *line = exec_words_take(&rest);
+                const bool was_last_word = rest[0] == '\0';
+
+                if (was_last_word)
+                        return line;
+        }
+
+        return exec_words_to_shell(setup->exec_words);
 }
 
 bool job_is_table_name(const char *name)

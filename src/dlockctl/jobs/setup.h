@@ -1,7 +1,7 @@
 /* setup.h - all that a host knows about one of its jobs.
  *
- * It is written down in two forms: as systemd units (units.c), and as a line of a file for "job apply" (crontab.c).
- * This module has the parts that both share: the job's environment variables, and its options.
+ * It is written down in two forms: as systemd units (unit_text.c), and as a line of a file for "job apply" (crontab.c).
+ * This module has the parts that both share: the job's command, its environment variables, and its options.
  *
  * All strings that these functions make are phrases, which nobody frees (base/phrase.h). */
 #pragma once
@@ -37,6 +37,9 @@ struct job_setup {
 /* Returns a hash of the user, the command and --with, which is never 0. Hosts compare these hashes (SAFETY.md L20), so
  * every version must compute the same one. */
 uint32_t job_hash_command(const struct job_setup *setup);
+
+/* Returns setup->exec_words as a line for the job's shell. If they are just "SHELL -c LINE", that is LINE. */
+const char *job_format_shell_line(const struct job_setup *setup);
 
 #define JOB_IS_IN_TABLE "%s is in a table: change it in that file, and repeat dlockctl job apply --table %s"
 #define JOB_TABLE_EXPECTED "up to 64 letters, digits and -_. as in shop"

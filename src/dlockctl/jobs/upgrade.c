@@ -11,6 +11,8 @@
 #include "command_file.h"
 #include "dlockctl/host/systemctl.h"
 #include "exec_words.h"
+#include "unit_file.h"
+#include "unit_text.h"
 #include "units.h"
 #include "variables_copy.h"
 #include "variables_owner.h"
@@ -76,8 +78,8 @@ static const char *move_command(const char *path, const struct job_setup *instal
         /* Releases have escaped different bytes, and the name of the file depends on that. */
         setup.exec_words = exec_words_requote(installed->exec_words);
         command_file_write(&setup);
-        units_write(path, phrase("%s%s%s", old.before, units_format_start(&setup, old.call), old.after),
-                    /* is_private= */ false);
+        unit_file_write(path, phrase("%s%s%s", old.before, unit_text_format_start(&setup, old.call), old.after),
+                        /* is_private= */ false);
         return NULL;
 }
 

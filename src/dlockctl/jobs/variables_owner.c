@@ -215,7 +215,7 @@ bool variables_owner_check_job(const struct job_setup *wanted)
 {
         struct apply_step step = { .setup = *wanted, .change = APPLY_ADDED };
 
-        step.setup.line = units_format_shell_line(wanted);
+        step.setup.line = job_format_shell_line(wanted);
         return job_has_units(wanted->name) ||
                check_added_jobs(&(struct apply_steps){ .all = &step, .count = 1 }, &(struct apply_steps){ .count = 0 });
 }

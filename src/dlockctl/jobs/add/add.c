@@ -16,6 +16,7 @@
 #include "dlockctl/jobs/declare.h"
 #include "dlockctl/jobs/hosts.h"
 #include "dlockctl/jobs/table/way_back.h"
+#include "dlockctl/jobs/unit_file.h"
 #include "dlockctl/jobs/units.h"
 #include "add_print.h"
 #include "new_job.h"
@@ -32,7 +33,7 @@ static struct old_units compare_units(const struct new_job *job)
 {
         const char *name = job->setup.name;
         const bool exist = job_has_units(name);
-        const bool has_same_timer = units_have_text(job_unit_path(name, "timer"), job->timer_text);
+        const bool has_same_timer = unit_file_has_text(job_unit_path(name, "timer"), job->timer_text);
         const bool has_same_service = units_have_service(&job->setup, job->service_text);
 
         return (struct old_units){
@@ -58,8 +59,8 @@ static void write_and_start_units(const struct new_job *job)
         const char *name = job->setup.name;
 
         command_file_write(&job->setup);
-        units_write(job_unit_path(name, "service"), job->service_text, /* is_private= */ false);
-        units_write(job_unit_path(name, "timer"), job->timer_text, /* is_private= */ false);
+        unit_file_write(job_unit_path(name, "service"), job->service_text, /* is_private= */ false);
+        unit_file_write(job_unit_path(name, "timer"), job->timer_text, /* is_private= */ false);
 
         /* This also makes systemd reload the units. */
         const int status = SYSTEMCTL("enable", "--now", job_unit(name, "timer"));
@@ -78,7 +79,7 @@ static void register_host(struct dlock *dlock, const struct new_job *job, struct
 {
         struct job_setup setup = job->setup;
 
-        setup.line = units_format_shell_line(&setup);
+        setup.line = job_format_shell_line(&setup);
         if (jobs_look(dlock, setup.name, record))
                 (void)hosts_record_command(dlock, record, &setup.calendar, setup.options.with,
                                            job_hash_command(&setup));

@@ -8,6 +8,7 @@
 #include "dlockctl/jobs/env_file.h"
 #include "dlockctl/jobs/exec_words.h"
 #include "dlockctl/jobs/schedule.h"
+#include "dlockctl/jobs/unit_text.h"
 #include "dlockctl/jobs/units.h"
 #include "dlockctl/jobs/variables_owner.h"
 #include "dlockctl/jobs/with.h"
@@ -170,8 +171,8 @@ static struct new_job compose_job(const struct tool *tool, const struct operands
         };
         const struct new_job job = {
                 .setup = setup,
-                .timer_text = units_compose_timer(&setup),
-                .service_text = units_compose_service(&setup),
+                .timer_text = unit_text_compose_timer(&setup),
+                .service_text = unit_text_compose_service(&setup),
                 .command_text = job_command_format(command, words_quote),
                 .directory = directory,
         };

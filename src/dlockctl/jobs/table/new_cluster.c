@@ -9,6 +9,7 @@
 #include "dlockctl/jobs/declare.h"
 #include "dlockctl/jobs/hosts.h"
 #include "dlockctl/jobs/jobs.h"
+#include "dlockctl/jobs/unit_file.h"
 #include "dlockctl/jobs/units.h"
 #include "report/job_tables.h"
 
@@ -17,7 +18,7 @@ static bool read_enabled_job(const char *path, struct job_setup *ret_setup)
 {
         if (units_try_read(path, ret_setup) != UNITS_READ)
                 return false;
-        return file_may_exist(phrase(UNITS_TIMER_LINKS "%s", job_unit(ret_setup->name, "timer")));
+        return file_may_exist(phrase(UNIT_FILE_TIMER_LINKS "%s", job_unit(ret_setup->name, "timer")));
 }
 
 static void report_skipped_job(struct dlock *dlock, const struct job *job, const struct job_setup *setup)
@@ -101,7 +102,7 @@ void new_cluster_check_jobs_at(const struct tool *tool, const char *socket)
 struct overdue_jobs {
         struct overdue_job {
                 const char *name, *schedule;
-        } * all;
+        } *all;
         size_t count, capacity;
 };
 
