@@ -20,7 +20,8 @@ def test_add_writes_the_units_runs_nothing_past_and_watches_the_job():
         assert "with a lease of 5 min, a run survives a silence of 3 min 48 s" in times
         assert "was added. It runs as root in /root, on " in summary and summary.endswith("/echo ran"), error
         assert "no alarm is set up" in warning, error
-        assert host.read("calls") == "enable --now dlock-job-backup.timer\n"
+        assert host.read("calls") == "daemon-reload\nstart dlock-job-backup.timer\n"
+        assert (host.units / "timers.target.wants/dlock-job-backup.timer").is_symlink()
         assert days.job()["runs"] == [] and days.night("01-01 12:30") == 0
         days.go_to("01-02 03:31")
         assert days.is_late()

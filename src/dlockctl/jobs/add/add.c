@@ -12,9 +12,9 @@
 #include <unistd.h>
 
 #include "dlockctl/host/systemctl.h"
-#include "dlockctl/jobs/command_file.h"
 #include "dlockctl/jobs/declare.h"
 #include "dlockctl/jobs/hosts.h"
+#include "dlockctl/jobs/install.h"
 #include "dlockctl/jobs/table/way_back.h"
 #include "dlockctl/jobs/unit_file.h"
 #include "dlockctl/jobs/units.h"
@@ -54,25 +54,6 @@ static struct declaration make_declaration(const struct new_job *job, const stru
         };
 }
 
-static void write_and_start_units(const struct new_job *job)
-{
-        const char *name = job->setup.name;
-
-        command_file_write(&job->setup);
-        unit_file_write(job_unit_path(name, "service"), job->service_text, /* is_private= */ false);
-        unit_file_write(job_unit_path(name, "timer"), job->timer_text, /* is_private= */ false);
-
-        /* This also makes systemd reload the units. */
-        const int status = SYSTEMCTL("enable", "--now", job_unit(name, "timer"));
-
-        /* Flush to disk before looking at the status: the timer may be enabled although its start has failed. */
-        systemctl_sync();
-        tool_require(status);
-
-        _cleanup_(globfree) glob_t command_files = command_file_list();
-        command_file_delete_others(&command_files, name, command_file_path(&job->setup));
-}
-
 /* Adds this host to the cluster's record of the job, and refreshes *record. A failure is ignored, because each start
  * of the job tries the same. */
 static void register_host(struct dlock *dlock, const struct new_job *job, struct job *record)
@@ -104,7 +85,8 @@ static struct add_result install(struct tool *tool, const struct new_job *job)
                 declare_job(tool, &declaration);
 
         /* Also for unchanged units, because an interrupted command may have left systemd with the old ones. */
-        write_and_start_units(job);
+        install_write_units(&job->setup, job->service_text, job->timer_text);
+        install_start_jobs((const struct job_setup *[]){ &job->setup }, 1);
         register_host(tool->dlock, job, &declaration.job);
 
         return (struct add_result){
