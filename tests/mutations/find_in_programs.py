@@ -16,7 +16,7 @@ import plant
 HERE = pathlib.Path(__file__).resolve().parent
 # The first beginning that fits the bug's file names its program.
 PROGRAMS = {"src/dlockctl/": "dlockctl", "src/service/main_check.c": "dlock-check", "src/service/": "dlock-disk",
-            "src/report/": "dlockctl", "src/base/os/tree.c": "dlockctl", "src/web/": "dlock-web", "src/": "dlockd"}
+            "src/report/": "dlockctl", "src/base/os/tree_list.c": "dlockctl", "src/web/": "dlock-web", "src/": "dlockd"}
 
 
 def passes(program, test, name):

@@ -6,7 +6,7 @@
 #include <signal.h>
 #include <string.h>
 
-#include "base/os/tree.h"
+#include "base/os/tree_process.h"
 #include "dlockctl/tool.h"
 #include "service/disk.h"
 #include "service/guard/file_system.h"

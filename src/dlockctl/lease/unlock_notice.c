@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "base/os/tree.h"
+#include "base/os/tree_process.h"
 
 #define ANSWER_MS 1000
 

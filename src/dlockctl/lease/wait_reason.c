@@ -3,7 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/os/tree.h"
+#include "base/os/tree_process.h"
 #include "callers.h"
 #include "dlockctl/lost_holder.h"
 #include "dlockctl/user_text.h"

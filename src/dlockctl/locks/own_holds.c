@@ -15,7 +15,7 @@
 #include "base/hash.h"
 #include "base/id128.h"
 #include "base/os/file.h"
-#include "base/os/tree.h"
+#include "base/os/tree_process.h"
 #include "base/text.h"
 
 #define CALLERS_MAX 32

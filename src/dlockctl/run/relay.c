@@ -8,7 +8,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "base/os/tree.h"
+#include "base/os/tree_process.h"
 #include "dlockctl/lease/notify.h"
 
 /* systemd accepts no longer message, and the kernel passes no more descriptors with one. */

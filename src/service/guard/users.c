@@ -7,7 +7,7 @@
 #include "base/diag.h"
 #include "base/os/clock.h"
 #include "base/os/pidfd.h"
-#include "base/os/tree.h"
+#include "base/os/tree_list.h"
 #include "base/phrase.h"
 #include "service/processes.h"
 
