@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "base/level.h"
 #include "base/run.h"
 #include "format/note.h"
 
@@ -123,12 +122,4 @@ struct dlock_request request_reset_period(const char *lock, uint64_t token, cons
 bool answer_removed_guest(const struct dlock_answer *answer)
 {
         return answer->holders > 0;
-}
-
-bool answer_allows_selections(const struct dlock_answer *members)
-{
-        for (size_t i = 0; i < members->count; i++)
-                if (members->members[i].level != 0 && members->members[i].level < LEVEL_SELECTIONS)
-                        return false;
-        return members->count > 0;
 }
