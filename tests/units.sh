@@ -32,7 +32,7 @@ for unit in systemd/*.service; do
         check "$unit scores at most 2.0" systemd-analyze security --offline=true --no-pager --threshold=20 "$unit"
 done
 
-# --- a shutdown and a failover start these, so their sandboxes must not look at /home (SAFETY.md M19) ---
+# --- a shutdown and a failover start these, so their sandboxes must not look at /home (ADD-ONS.md M19) ---
 ignores_home() { ! grep -E '^(ProtectHome=|ProtectSystem=strict|[A-Za-z]*Paths=.*/home)' "$1"; }
 for unit in shutdown shutdown-redis shutdown-web hold@ hold-boot@ address@ disk@ ended@ gate@ alarm; do
         check "dlock-$unit.service starts while /home is on a dead file server" ignores_home "systemd/dlock-$unit.service"

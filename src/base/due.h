@@ -1,4 +1,4 @@
-/* due.h - who runs a job with a schedule (SAFETY.md L7).
+/* due.h - who runs a job with a schedule (ADD-ONS.md L7).
  *
  * A run belongs to a due time. Clients compute due times, so nodes need no calendar and no time zone.
  * A client asks due_judge before it wants the lock. The leader asks it again before it accepts the run.

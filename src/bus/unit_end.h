@@ -1,7 +1,7 @@
 /* unit_end.h - learns from systemd's D-Bus signals how the runs of a unit end.
  *
- * An end that somebody has asked for is no crash (SAFETY.md O18). No single signal tells which it was, so the facts are
- * collected in three steps:
+ * An end that somebody has asked for is no crash (ADD-ONS.md O18). No single signal tells which it was, so the facts
+ * are collected in three steps:
  *
  * 1. A start clears them.
  * 2. When the unit ceases to be active, the cause is judged. A later job or timeout is only an effect of the end.

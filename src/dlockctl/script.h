@@ -38,5 +38,5 @@ void tool_begin(struct tool *tool);
 int tool_finish(int code);
 
 /* On a host with services, changes to the root directory. The working directory may be on the disk of a service, and
- * dlock-disk would end this command halfway to unmount it (SAFETY.md V25). Relative paths do not work afterwards. */
+ * dlock-disk would end this command halfway to unmount it (ADD-ONS.md V25). Relative paths do not work afterwards. */
 void tool_leave_directory(void);

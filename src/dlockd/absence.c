@@ -14,7 +14,7 @@ bool absence_is_silent(const struct daemon *daemon, uint64_t node)
                raft_silent_ms(replica_raft(daemon->replica), node) >= REACH_SILENT_TIMEOUTS * daemon->config.timeout_ms;
 }
 
-/* A learner can serve its clients only if it has a link to the leader (SAFETY.md O14). The leader's gossip (gossip.h)
+/* A learner can serve its clients only if it has a link to the leader (ADD-ONS.md O14). The leader's gossip (gossip.h)
  * lists the members that are linked to the leader and not silent. A member counts as present if it is in that list. All
  * nodes get the same list, so they agree on who is absent.
  *

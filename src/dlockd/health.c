@@ -48,7 +48,7 @@ static void end_fault(const struct daemon *daemon, const char *topic)
 }
 
 /* Reports a node that is near its limit of connections. The report begins at 90%, and ends only below 80%
- * (SAFETY.md O4).
+ * (ADD-ONS.md O4).
  *
  * A full node also refuses "dlockctl alarm" on its own host, so that alarm cannot see the report. But troubles are sent
  * to all members, so the alarms on other hosts see it. */

@@ -1,8 +1,8 @@
 /* health.h - a node checks itself for faults that keep its clients from getting locks.
  *
- * With too many connections, or with a log that does not catch up, clients fail at once (SAFETY.md O14). A node that
+ * With too many connections, or with a log that does not catch up, clients fail at once (ADD-ONS.md O14). A node that
  * listens on a wrong address has only the links that it dials itself. Its clients may fail only after a change of
- * leader (SAFETY.md O15).
+ * leader (ADD-ONS.md O15).
  *
  * In all three cases the node still answers the other nodes, so it looks healthy to them. It must therefore report
  * these faults itself, as troubles of its host. */

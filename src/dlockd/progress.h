@@ -1,5 +1,5 @@
 /* progress.h - finds out whether this node can get a change committed. Status output and metrics say that there is a
- * majority only if the node can (SAFETY.md O10).
+ * majority only if the node can (ADD-ONS.md O10).
  *
  * A node whose disk hangs still answers heartbeats, so that leases survive. The leader then hears from a majority, but
  * may be unable to commit anything. So each node measures how long its own writes take, and tells the members if they

@@ -37,7 +37,7 @@ struct hold_record_unit {
         char name[LIMIT_UNIT_BYTES + 1];
         char cgroup[4096]; /* "": it has none */
         bool by_command;   /* it has stopped only when systemd says so */
-        bool no_daemon;    /* it has no process but its stop command, which nobody may kill (SAFETY.md V9) */
+        bool no_daemon;    /* it has no process but its stop command, which nobody may kill (ADD-ONS.md V9) */
 };
 
 /* The caller checks the file for errors. */

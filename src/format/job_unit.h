@@ -1,6 +1,6 @@
 /* job_unit.h - the unit of "dlockctl job add", and what its exit status tells its host.
  *
- * The start of a job runs as the job's user, so it cannot write a report (SAFETY.md O6).
+ * The start of a job runs as the job's user, so it cannot write a report (ADD-ONS.md O34).
  * But systemd keeps its exit status. */
 #pragma once
 

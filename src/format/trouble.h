@@ -15,7 +15,7 @@
 #define TROUBLE_KEY_MORE "more-troubles"
 
 /* The kinds of a node with too many connections. People see both as "host-trouble", but the alarm knows that the second
- * is worse (SAFETY.md N7). */
+ * is worse (ADD-ONS.md N7). */
 #define TROUBLE_KIND_NEARLY_FULL "node-nearly-full"
 #define TROUBLE_KIND_FULL "node-full"
 /* A job of root in a named table could not start. The command that applies such a table has no --user. */

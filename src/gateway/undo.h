@@ -6,7 +6,7 @@
  * - It has ended as "unknown", so it may still be granted. It is cancelled. If the grant was faster, the answer to the
  *   cancel has the token, and the locks are released. Either way they are not held afterwards (SAFETY.md A5).
  * - Its wait has ended, but the cluster has not confirmed that. The locks are released by the id of the waiter. That
- *   takes the waiter out of the queue, or frees what it has got meanwhile (SAFETY.md Z17).
+ *   takes the waiter out of the queue, or frees what it has got meanwhile (ADD-ONS.md Z17).
  *
  * Gateways use this through cluster_undo(). */
 #pragma once

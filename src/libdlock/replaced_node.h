@@ -2,7 +2,7 @@
  * container loses its volume.
  *
  * The new node is a new cluster. It knows none of the handle's locks, and its tokens may repeat. So each hold is lost
- * at once, and no open request may name a token or a session of the former cluster (SAFETY.md A7). */
+ * at once, and no open request may name a token or a session of the former cluster (SAFETY.md A9). */
 #pragma once
 
 #include "base/id128.h"

@@ -9,7 +9,7 @@
 /* --- the destination ---
  *
  * ssh inserts the user and the host into shell commands such as ProxyCommand. So no part of a destination may become an
- * option of ssh, or a word that a shell would change (SAFETY.md Y1). */
+ * option of ssh, or a word that a shell would change (ADD-ONS.md Y1). */
 
 /* The characters that are harmless in a shell. */
 #define PLAIN "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"

@@ -44,7 +44,7 @@ bool tunnel_parse(const char *text, struct address *ret_address)
         return true;
 }
 
-/* --- in the child processes, which must end with the connection or the program (SAFETY.md Y2) ---
+/* --- in the child processes, which must end with the connection or the program (ADD-ONS.md Y2) ---
  *
  * They are forked from a program whose other threads may have held mutexes, for example in malloc(3). So the functions
  * that run in them make only system calls. */

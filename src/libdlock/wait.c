@@ -129,7 +129,7 @@ static bool may_have_expired(const struct waiting *waiting, uint64_t now)
 
 /* The library could not take a waiter out of the queue. If the waiter has a lease of its own, the library stops renewing
  * it, and the caller need not care. But a gateway gets the doubt and keeps trying, because its clients choose leases of
- * up to a day (SAFETY.md Z17). */
+ * up to a day (ADD-ONS.md Z17). */
 static bool is_left_to_its_lease(const struct waiting *waiting)
 {
         return waiting->hold && !waiting->dlock->asks_once;

@@ -27,7 +27,7 @@ static bool client_is_foreign(const struct lock_table *table, const struct lock_
         /* An id that came over insecure TCP passes to the first local user who uses it, but to no user of a guest. */
         if (principal_is_remote(view.principal))
                 return principal_is_guest(request->principal.text);
-        /* F12: a transient id can change hands while a request is open. Its sender must still learn what became of it. */
+        /* F14: a transient id can change hands while a request is open. Its sender must still learn what became of it. */
         return !lock_table_is_transient(table, &request->client) || !lock_repeat_only_settles(table, request);
 }
 
@@ -509,7 +509,7 @@ static void accept_begin(const struct lock_table *table, const struct lock_fligh
         }
 }
 
-/* L3: an entry in flight may use up the period, or free it. False: decided. */
+/* L52: an entry in flight may use up the period, or free it. False: decided. */
 static bool find_runner(const struct lock_table *table, const struct lock_flight *flight,
                         const struct lock_request *request, struct lock_decision *decision)
 {

@@ -82,7 +82,7 @@ void lock_job_add_run(const struct lock_table *table, struct lock_job *job, cons
         struct lock_run run = {
                 .token = hold->token,
                 .wall_ms = table->last_wall_ms,
-                /* If root makes the extra run of another user's job, it must not become the owner (SAFETY.md L14). */
+                /* If root makes the extra run of another user's job, it must not become the owner (ADD-ONS.md L14). */
                 .is_for_other_user = lock_job_repeats_for_other_user(table, job, user),
         };
         struct holder holder;
@@ -91,7 +91,7 @@ void lock_job_add_run(const struct lock_table *table, struct lock_job *job, cons
         job->state.holder = holder_view_without_state(lock_record_holder(hold));
         (void)holder_get(lock_record_holder(hold), &holder);
 
-        /* Any other state is copied at the end of the run. But a run that is lost has no end (SAFETY.md L40). */
+        /* Any other state is copied at the end of the run. But a run that is lost has no end (ADD-ONS.md L40). */
         if (table->level >= LEVEL_TASKS && strcmp(holder.state, NOTE_RUN_TASK) == 0)
                 (void)strcpy(run.state, NOTE_RUN_TASK);
 

@@ -5,9 +5,9 @@
  * already accepted the run, as one of three kinds:
  *
  *   01:00  a first run   starts a period, which ends at 21:00
- *   02:00  a retry       follows a failed run, and leaves the period as it is (SAFETY.md L5)
+ *   02:00  a retry       follows a failed run, and leaves the period as it is (ADD-ONS.md L5)
  *   09:00  a repeat      follows a "reset", with which a person has ended the period early. It brings that period back,
- *                        so that the next regular run is not delayed (SAFETY.md L10)
+ *                        so that the next regular run is not delayed (ADD-ONS.md L10)
  *
  * With --every, the cluster also expects a success at that interval. Without one, the alarm reports the job as late.
  *

@@ -3,7 +3,7 @@
  * Each such run belongs to a "due time" of the schedule, such as tonight at 03:00. Its client holds the job's lock. The
  * leader has already accepted the run, and change->verdict says as what:
  *
- *   DUE_FIRST    the first run for a new due time. Only this kind advances the schedule (SAFETY.md L7)
+ *   DUE_FIRST    the first run for a new due time. Only this kind advances the schedule (ADD-ONS.md L7)
  *   DUE_RETRY    another run for the same due time, after a failure
  *   DUE_REPEAT   another run for the same due time, which a person has allowed with a "reset"
  *
@@ -36,7 +36,7 @@ static bool may_set_schedule(const struct lock_table *table, const struct period
 {
         if (lock_job_is_in_table(job))
                 return false;
-        /* Root must not take over a job just by repeating it for its owner (SAFETY.md L14). */
+        /* Root must not take over a job just by repeating it for its owner (ADD-ONS.md L14). */
         if (lock_job_repeats_for_other_user(table, job, user))
                 return false;
         return !lock_job_is_scheduled(&job->state) || lock_job_may_change(table, period, job, user);

@@ -1,4 +1,4 @@
-/* job_decide.c - decides on the leader whether a job may run now (SAFETY.md L3 to L7, L13).
+/* job_decide.c - decides on the leader whether a job may run now (ADD-ONS.md L3 to L7, L13).
  *
  * A job is a command, such as a nightly backup, that several hosts try to run. A host first gets the job's lock. That
  * grant is a "hold", and is named by its token. Then the host asks to begin a run. A run starts a "period", in which
@@ -47,7 +47,7 @@ bool lock_job_is_repeated(const struct lock_table *table, const struct period_re
         return lock_record_is_in_vain(table, period, wanted_ms, cluster_ms);
 }
 
-/* After several failures in a row, the next retry has to wait (SAFETY.md L6). Returns the age at which that wait ends,
+/* After several failures in a row, the next retry has to wait (ADD-ONS.md L6). Returns the age at which that wait ends,
  * or 0. */
 uint64_t lock_job_backoff_end_ms(const struct lock_job *job)
 {
@@ -74,7 +74,7 @@ static bool is_last_use_over(const struct period_record *period, const struct lo
         return hold->token != period->token && !is_shared;
 }
 
-/* True if the last run has failed, and this hold may try again now (SAFETY.md L4, L6). */
+/* True if the last run has failed, and this hold may try again now (ADD-ONS.md L4, L6). */
 static bool may_retry(const struct period_record *period, const struct lock_job *job, const struct lock_record *hold,
                       uint64_t age_ms)
 {
@@ -132,7 +132,7 @@ enum due_verdict lock_job_judge(const struct lock_table *table, const struct loc
         /* Each hold gets only one run. The hold is exclusive, so no run of another hold can be in progress. */
         if (is_job && job.runs[0].token == due->token)
                 return DUE_SKIP;
-        /* A host with an old file of a named table must not run what the newest one has changed (SAFETY.md L24). */
+        /* A host with an old file of a named table must not run what the newest one has changed (ADD-ONS.md L57). */
         if (lock_job_is_deleted(&job))
                 return DUE_SKIP;
         if (lock_job_is_in_table(&job) && !lock_job_has_schedule_of(&job, due))

@@ -1,4 +1,4 @@
-/* job_end.c - applies the end of a run (SAFETY.md L3, L4, L8).
+/* job_end.c - applies the end of a run (ADD-ONS.md L3, L4, L8).
  *
  * A run counts as a failure from its start, until it has succeeded. It ends in one of three ways:
  * - Normally the release of the lock reports how the command has ended, and that is recorded.
@@ -54,7 +54,7 @@ static void count_failure(const struct lock_table *table, struct lock_job *job, 
 }
 
 /* A holder can attach a text about its progress to its hold, the "state". Copies the last such text into the record of
- * its run, if the text fits (SAFETY.md L15). */
+ * its run, if the text fits (ADD-ONS.md L15). */
 static void record_holder_state(const struct lock_table *table, struct lock_run *run, const struct lock_record *hold)
 {
         struct holder holder;
@@ -91,7 +91,7 @@ static void end_run(struct lock_table *table, struct period_record *period, stru
         lock_job_write(table, period, job);
 }
 
-/* --- a run that is taken back (SAFETY.md L3) --- */
+/* --- a run that is taken back (ADD-ONS.md L3) --- */
 
 enum undo {
         UNDO_IMPOSSIBLE, /* the run stays, and is lost */

@@ -50,7 +50,7 @@ bool lock_job_hosts_set(struct lock_job_hosts *hosts, const struct lock_fields *
         /* The request carries the host's schedule in the note of its holder. */
         (void)memcpy(host.schedule, holder.note, sizeof(host.schedule));
         const struct lock_job_host *old = find_name(hosts, host.name);
-        /* The hash shows whether all hosts run the same command (SAFETY.md L20). "job add" and "job apply" send it,
+        /* The hash shows whether all hosts run the same command (ADD-ONS.md L20). "job add" and "job apply" send it,
          * with SET_COMMAND. A start of the job sends SET_HOST without a hash. That must not erase the hash, as long as
          * the host still has its timer. */
         if (asked->due.kind == LOCK_DUE_SET_COMMAND)

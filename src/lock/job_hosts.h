@@ -1,4 +1,4 @@
-/* job_hosts.h - the list of the hosts that start a job with a schedule (SAFETY.md L12).
+/* job_hosts.h - the list of the hosts that start a job with a schedule (ADD-ONS.md L12).
  *
  * Each host that sets up the job adds itself to this list with a SET_HOST request, which has the host's schedule and
  * time zone. Clients show the list, and warn if the hosts disagree. The leader does not use the list to decide who may

@@ -34,7 +34,7 @@ void lock_job_clear_pause(struct lock_job *job)
 void lock_job_resume(struct lock_job *job, const struct due_start *start, uint64_t now_ms)
 {
         lock_job_clear_pause(job);
-        job->state.may_repeat = false; /* the end of a pause reopens no due time (SAFETY.md L13) */
+        job->state.may_repeat = false; /* the end of a pause reopens no due time (ADD-ONS.md L13) */
         job->state.changed_ms = now_ms;
         lock_schedule_resume(&job->state.schedule, start, now_ms);
 }
@@ -93,7 +93,7 @@ void lock_job_start_over(struct lock_job *job)
                 .state.unwatched_ms = job->state.unwatched_ms, /* only a success clears the mark */
         };
 
-        /* A new start ends a pause only after all hosts have removed the job (SAFETY.md L13). */
+        /* A new start ends a pause only after all hosts have removed the job (ADD-ONS.md L55). */
         if (lock_job_get_status(job) != LOCK_JOB_GONE) {
                 fresh.pause_id = job->pause_id;
                 fresh.paused_wall_ms = job->paused_wall_ms;

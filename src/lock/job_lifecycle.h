@@ -90,7 +90,7 @@ void lock_job_discard_undo(struct lock_job *job);
  *
  * A job is "late" if an expected success has not come. The alarm tells people so, and tells them again when the job has
  * recovered. But a pause, for example, also ends the lateness. The job then gets a mark, which keeps the alarm from
- * reporting a recovery (SAFETY.md L8). */
+ * reporting a recovery (ADD-ONS.md L8). */
 
 bool lock_job_is_late(const struct lock_job_state *state, uint64_t now_ms);
 /* Call this before a change that may end the lateness without a success. It sets the mark if the job is late. */

@@ -1,7 +1,7 @@
 /* job_manage.c - applies the log entries that amend or remove a job.
  *
  * A job is a command that one of several hosts runs at each "due time" of a schedule. To "amend" a job is to pause it,
- * resume it, or change the list of its hosts. The leader has checked that the sender may do so (SAFETY.md L9). This
+ * resume it, or change the list of its hosts. The leader has checked that the sender may do so (ADD-ONS.md L9). This
  * file finds out whether an entry has an effect, and job_lifecycle.c and job_hosts.c make the change.
  *
  * The table stores a job as bytes in the struct period_record of its lock. So a change decodes a copy with

@@ -1,4 +1,4 @@
-/* job_permit.c - decides on the leader whether a user may run, declare, amend or remove a job (SAFETY.md L9).
+/* job_permit.c - decides on the leader whether a user may run, declare, amend or remove a job (ADD-ONS.md L9).
  *
  * Root and the job's owner may do all of that. Any other user is a "stranger". A stranger may really be the owner,
  * under the uid that it has on another host. So it may send requests that leave the job as it is:
@@ -10,7 +10,7 @@
  *   a job with a schedule              run or declare the job with that same schedule, and add its own host
  *   a job that all hosts have removed  also give it any other schedule
  *
- * Root has the same uid everywhere, so no stranger may run a job of root (SAFETY.md L33). */
+ * Root has the same uid everywhere, so no stranger may run a job of root (ADD-ONS.md L33). */
 #include <string.h>
 
 #include "lock/job_table.h"

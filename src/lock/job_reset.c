@@ -1,4 +1,4 @@
-/* job_reset.c - ends the period of a lock early (SAFETY.md L10, L13).
+/* job_reset.c - ends the period of a lock early (ADD-ONS.md L10, L13).
  *
  * After a nightly backup has run, its lock cannot be used again for some hours. That time is its "period". The record
  * of the period names the grant that used the lock last (its token), and the user of that grant (its account). If the
@@ -158,7 +158,7 @@ static enum job_fate choose_fate(const struct period_record *period, const struc
         const bool evicts_uid_0 = period->account && principal_is_root(period->account->principal.text);
 
         /* Operators evict uid 0 of a dead host to free its locks. That must not end the pause of a job, or make the
-         * job's other hosts repeat the last run (SAFETY.md L13). */
+         * job's other hosts repeat the last run (ADD-ONS.md L13). */
         if (evicts_uid_0 && (lock_job_has_pause(job) || job->hosts.count > 1))
                 return FATE_KEEP;
         /* No start would declare such a job again. */

@@ -1,4 +1,4 @@
-/* job_table.h - the rules for a job that belongs to a named table, such as "shop::bill" (SAFETY.md L24, L25).
+/* job_table.h - the rules for a job that belongs to a named table, such as "shop::bill" (ADD-ONS.md L24, L25).
  *
  * Any host can bring a plain job back, or change its schedule, just by starting it. In a named table, only a deploy
  * can. So a host with an old file does no harm. A deploy holds the table's lock, and sends two kinds of requests:

@@ -68,7 +68,7 @@ bool lock_job_repeats_for_other_user(const struct lock_table *table, const struc
 static const struct principal *find_last_user(const struct lock_table *table, const struct period_record *period)
 {
         /* Old versions stored the record without its user, so a node forgets that user at a restart. From LEVEL_SUM on,
-         * the tables of all nodes must be equal, so the other nodes ignore that user too (SAFETY.md S1). */
+         * the tables of all nodes must be equal, so the other nodes ignore that user too (SAFETY.md S8). */
         const bool must_ignore_user = !period->names_user && table->level >= LEVEL_SUM;
 
         if (!period->account || must_ignore_user)

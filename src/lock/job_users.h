@@ -1,4 +1,4 @@
-/* job_users.h - says which user owns a job (SAFETY.md L9, L14).
+/* job_users.h - says which user owns a job (ADD-ONS.md L9, L14).
  *
  * A job is a lock that guards a recurring command. Any user who may take the lock can ask to run it, unless the job is
  * root's. But Bob must not be able to silence the alarm of Alice's job. So only root and the job's owner may change or

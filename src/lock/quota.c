@@ -72,7 +72,7 @@ static bool is_period_counted_elsewhere(const struct lock_change *change)
         /* At the limit of jobs, the leader may accept a run without a record of its job. Only its period remains. */
         if (change->run & RUN_UNRECORDED)
                 return false;
-        /* A watched job counts against the limit of jobs instead (SAFETY.md L11). */
+        /* A watched job counts against the limit of jobs instead (ADD-ONS.md L11). */
         return is_watched(change->kind, change->run);
 }
 

@@ -21,7 +21,7 @@ uint64_t lock_quota_find_limit(const struct lock_table *table, const struct lock
  * job. The parameter in_flight is the number of new jobs that the entries in flight may add before this one.
  *
  * A job with a schedule, --every or --once-for does not work without its record, and has the limit LIMIT_JOBS. Any
- * other job has the lower limit LIMIT_JOBS_PLAIN, so that such jobs cannot use up all records (SAFETY.md L11). */
+ * other job has the lower limit LIMIT_JOBS_PLAIN, so that such jobs cannot use up all records (ADD-ONS.md L11). */
 uint64_t lock_quota_find_job_limit(const struct lock_table *table, const struct lock_request *request,
                                    const struct principal *user, size_t in_flight);
 

@@ -6,7 +6,7 @@
 /* True if the job has no alarm time yet, or if its last run has not failed and its alarm time has not come.
  *
  * If this is false, the start of a run or a change of the schedule must not move the alarm time. Otherwise a job that
- * starts often and always fails would never be reported (SAFETY.md L8). */
+ * starts often and always fails would never be reported (ADD-ONS.md L8). */
 static bool is_well(const struct lock_schedule *schedule, uint64_t now_ms)
 {
         return schedule->alarm_age_ms == 0 || (!schedule->has_failed && now_ms < schedule->alarm_age_ms);
@@ -56,7 +56,7 @@ void lock_schedule_clear_alarm(struct lock_schedule *schedule)
 
 /* The schedule advances only if its next due time has passed during the pause. This condition is needed because the due
  * times in the parameter "start" come from the client's clock. A client whose clock is behind could otherwise move the
- * schedule back, and the last due time would run again (SAFETY.md L13). */
+ * schedule back, and the last due time would run again (ADD-ONS.md L13). */
 void lock_schedule_resume(struct lock_schedule *schedule, const struct due_start *start, uint64_t now_ms)
 {
         if (now_ms >= schedule->next_age_ms)
@@ -84,7 +84,7 @@ void lock_schedule_succeed(struct lock_schedule *schedule, uint64_t now_ms)
 
 /* After a failure, another run follows soon if the job has --until-success, or if its next due time comes within the
  * grace. The alarm then waits for the grace, to give that next run a chance to succeed. Otherwise the job is in trouble
- * at once. A failure never postpones the alarm (SAFETY.md L8). */
+ * at once. A failure never postpones the alarm (ADD-ONS.md L8). */
 void lock_schedule_fail(struct lock_schedule *schedule, bool until_success, uint64_t now_ms)
 {
         bool runs_again_soon = until_success || schedule->next_age_ms < now_ms + schedule->grace_ms;

@@ -1,4 +1,4 @@
-/* schedule.h - the due times of a job with a schedule, and the time at which its alarm goes off (SAFETY.md L7, L8).
+/* schedule.h - the due times of a job with a schedule, and the time at which its alarm goes off (ADD-ONS.md L7, L8).
  *
  * Clients compute the due times, so the cluster stores only two of them: the last one that is done, and the next one.
  * It also stores alarm_age_ms, the alarm time. Normally the alarm time is the next due time plus the grace. From that

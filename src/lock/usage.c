@@ -33,7 +33,7 @@ bool lock_usage_find_highest(const struct lock_table *table, enum lock_limit lim
         if (limit != LOCK_LIMIT_LOCKS && lock_table_has_old((struct lock_table *)table, limit, cluster_ms))
                 return false;
 
-        /* One user at its limit must not hide that the whole cluster is near its own (SAFETY.md N7). */
+        /* One user at its limit must not hide that the whole cluster is near its own (ADD-ONS.md N7). */
         if (highest.used * 100 >= highest.most * LIMIT_NEAR_PERCENT) {
                 *ret_usage = highest;
                 return true;

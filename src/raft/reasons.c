@@ -38,7 +38,7 @@ static uint64_t get_recent_ms(const struct raft *raft, const struct raft_delay *
 }
 
 /* A voter neither campaigns nor votes before its writes are done, and answers no new leader before the term is on its
- * disk (SAFETY.md E2, E3 and P1). */
+ * disk (SAFETY.md E2, E3 and P17). */
 static bool does_election_need_disk(const struct raft *raft)
 {
         if (!raft_configuration_votes(raft_configuration(raft), raft->id))

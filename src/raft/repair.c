@@ -19,7 +19,7 @@ void raft_mark_damaged(struct raft *raft)
  *
  * A repair is expensive: it can cost an entry and a copy of the table. And if another member is just receiving an older
  * snapshot, that transfer has to start again. A guest is not trusted, and could report damage all the time. So a guest
- * is repaired at most once a minute, and only while no trusted member needs a snapshot (SAFETY.md K4). */
+ * is repaired at most once a minute, and only while no trusted member needs a snapshot (SAFETY.md K14). */
 static bool may_repair(const struct raft *raft, const struct progress *progress)
 {
         if (progress->repair_index != 0 || !raft_may_propose(raft))

@@ -126,7 +126,7 @@ void raft_snapshot_reply(struct raft *raft, const struct raft_message *message)
         progress->reading = false;
 }
 
-/* K4: a guest could stay at its snapshot for ever, and fill the disk. The window of entries behind the base has to do for it. */
+/* K14: a guest could stay at its snapshot for ever, and fill the disk. The window of entries behind the base has to do for it. */
 static bool needs_log(const struct raft *raft, const struct progress *progress)
 {
         const struct raft_member *member = raft_configuration_find(raft_configuration(raft), progress->node);
@@ -181,7 +181,7 @@ static void stage(struct raft *raft, enum raft_stage_kind kind, const uint8_t *d
         }
 }
 
-/* S2: two leaders write the same state as different bytes, so an offset counts only in its term. */
+/* S9: two leaders write the same state as different bytes, so an offset counts only in its term. */
 static bool is_the_one(const struct receiving *receiving, const struct raft_message *message)
 {
         return receiving->active && receiving->term == message->term && receiving->index == message->index &&
@@ -273,7 +273,7 @@ static void replace_log(struct raft *raft)
                 raft->pending[i].last = receiving->index;
 }
 
-/* S2: the state is replaced on disk; now in memory. What follows the base in the log stays if it agrees with it. */
+/* S10: the state is replaced on disk; now in memory. What follows the base in the log stays if it agrees with it. */
 static void finish_install(struct raft *raft)
 {
         struct receiving *receiving = &raft->receiving;

@@ -63,7 +63,7 @@ static const char *describe_closed_window(const struct settings *settings)
         return phrase("waits for %02u:%02u", settings->window_begin / 60, settings->window_begin % 60);
 }
 
-/* A host with an unfinished package may be unable to boot, so it must not reboot (SAFETY.md O19). */
+/* A host with an unfinished package may be unable to boot, so it must not reboot (ADD-ONS.md O19). */
 static const char *find_unfinished_package(struct obstacle_memory *memory)
 {
         /* Unfinished packages are normal while an installer runs, so they are not looked for then. But once an upgrade

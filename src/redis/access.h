@@ -1,5 +1,5 @@
 /* access.h - the gateway serves only root, its own user and the members of its group, and only on its own host
- * (SAFETY.md Z4). */
+ * (ADD-ONS.md Z4). */
 #pragma once
 
 #include <stdbool.h>

@@ -209,7 +209,7 @@ static void end_connection(struct connection *connection)
                 connection_free(connection);
         } else if (connection->state == CONNECTION_STOPPING) {
                 /* After a close, the client's next write fails, and Node.js then drops the replies that it has not read
-                 * yet. So a stop only ends the stream, and closes the socket when they are read (SAFETY.md Z10). */
+                 * yet. So a stop only ends the stream, and closes the socket when they are read (ADD-ONS.md Z10). */
                 (void)shutdown(connection->socket.fd, SHUT_WR);
                 connection->io = loop_source_free(connection->io);
                 connection->state = CONNECTION_LINGERING;

@@ -1,6 +1,6 @@
 /* grants.h - the last grants of this gateway, as guesses for their releases. No I/O.
  *
- * A guess replaces a read only if the script releases that hold, and has not used its time (SAFETY.md Z11). */
+ * A guess replaces a read only if the script releases that hold, and has not used its time (ADD-ONS.md Z11). */
 #pragma once
 
 #include "redis/key.h"

@@ -2,7 +2,7 @@
  *
  * A Redis client may send many commands before it reads a reply, and each command needs a trip to the cluster. So they
  * run at the same time. A command waits only for earlier ones that have one of its keys, and the replies keep the order
- * of the commands (SAFETY.md Z7). Of "SET a", "GET b" and "GET a", the first two begin at once.
+ * of the commands (ADD-ONS.md Z7). Of "SET a", "GET b" and "GET a", the first two begin at once.
  *
  * The "session" has the settings of the connection, such as its database. A command takes a copy of it, and its script,
  * when it arrives. So SELECT, HELLO and SCRIPT need not wait.

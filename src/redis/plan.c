@@ -31,7 +31,7 @@ static const char *why_not_extend(const struct key *key)
         if (!key->read.is_fixed)
                 return NOT_OF_GATEWAY;
 
-        /* The value of a hold never changes, so a request for that hold also checks its value (SAFETY.md Z2). */
+        /* The value of a hold never changes, so a request for that hold also checks its value (ADD-ONS.md Z2). */
         if (!key_value_equal(&key->value, &key->read.value))
                 return "is held with another value: nobody overwrites a holder";
 
@@ -96,7 +96,7 @@ static bool plan_preempt(const struct keys *keys, struct plan *plan, struct repl
         return true;
 }
 
-/* The cluster never shortens a lease that has several locks, and still says yes (SAFETY.md X2). After "MSETNX a 1 b 1",
+/* The cluster never shortens a lease that has several locks, and still says yes (SAFETY.md X7). After "MSETNX a 1 b 1",
  * "EXPIRE a 10" would thus leave a key that never expires. So a read checks the first TTL of a key. */
 static void plan_extension(struct plan *plan, const struct key *key)
 {
@@ -165,13 +165,13 @@ struct dlock_request plan_make_request(const struct plan *plan, const char *cons
                 return request;
         }
 
-        /* The token is the number of the grant. So only the hold that was read is changed (SAFETY.md Z1). */
+        /* The token is the number of the grant. So only the hold that was read is changed (ADD-ONS.md Z1). */
         request.token = key->read.token;
 
         if (step->operation == DLOCK_OP_EXTEND) {
                 request.fixed_ms = wanted_ms;
                 /* A command that has read 5 s and asks for 10 s means to prolong the hold. If another client has
-                 * extended it to 60 s in between, those must stay (SAFETY.md Z6). Only one that asks for less than 5 s
+                 * extended it to 60 s in between, those must stay (ADD-ONS.md Z6). Only one that asks for less than 5 s
                  * means to shorten it. */
                 request.only_longer = wanted_ms >= (uint64_t)key->read.left_ms;
         }

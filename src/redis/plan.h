@@ -9,7 +9,7 @@
  *     held    deleted                 a release
  *
  * Other clients go on between the read and the change. So each request must fail if what the command has seen is no
- * longer true (SAFETY.md Z1), and the command then begins again. A change that cannot be checked so is refused. */
+ * longer true (ADD-ONS.md Z1), and the command then begins again. A change that cannot be checked so is refused. */
 #pragma once
 
 #include "redis/key.h"

@@ -1,6 +1,6 @@
 /* reads.h - tracks which keys of a command have been read from the cluster, and passes reads on. No I/O.
  *
- * The commands of one connection for the same key run one after the other, but they can share a read (SAFETY.md Z9).
+ * The commands of one connection for the same key run one after the other, but they can share a read (ADD-ONS.md Z9).
  * Each arrival of a command and each read gets the next "sequence number":
  *
  *     1  A arrives

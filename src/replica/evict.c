@@ -128,7 +128,7 @@ static enum step evict_next_waiter(struct replica *replica, struct eviction *evi
 }
 
 /* Root's holds below "dlock/stopped/" mark the services that an operator has stopped. They are not evicted, because
- * only "dlockctl service start" may start such a service again (SAFETY.md V11). */
+ * only "dlockctl service start" may start such a service again (ADD-ONS.md V11). */
 static bool marks_stopped_service(const struct lock_view *lock)
 {
         return principal_is_root(lock->principal) && lock->name_size > strlen(RULE_STOPPED) &&

@@ -6,7 +6,7 @@
  *              other nodes believe these.
  *
  * In both cases, a restart of this node or a change of the leader must not reset the time of the absence
- * (SAFETY.md O2). So a known absence is carried over from the last check, or from the report of another voter. */
+ * (ADD-ONS.md O2). So a known absence is carried over from the last check, or from the report of another voter. */
 #include "replica/reach_absence.h"
 
 #include "base/cleanup.h"

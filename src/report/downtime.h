@@ -1,4 +1,4 @@
-/* downtime.h - adds up for how long a service was down lately, so that short outages count together (SAFETY.md O16).
+/* downtime.h - adds up for how long a service was down lately, so that short outages count together (ADD-ONS.md O16).
  *
  * The caller adds the spans in which it was down, oldest first. Each is added to all ten-minute "windows" that it
  * overlaps. Say it was down from 12:03:00 to 12:04:00, and it is 12:13:30 now. Window 0 begins at 12:03:30, and gets 30

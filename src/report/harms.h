@@ -1,4 +1,4 @@
-/* harms.h - says how bad a problem is, so that one that was told does not hide a worse one (SAFETY.md N7).
+/* harms.h - says how bad a problem is, so that one that was told does not hide a worse one (ADD-ONS.md N7).
  *
  * A subject, such as a service, has at most one problem, whose kind may change. Most such changes are no news: a
  * service in a crash loop is "stopped" every few seconds. So each problem lists its "harms". The alarm remembers those

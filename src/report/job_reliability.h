@@ -1,7 +1,7 @@
 /* job_reliability.h - recognizes a job that fails again and again, with successes in between.
  *
  * An ordinary failure is over with the next success. But a job that fails every other time would then cause endless
- * messages, so it gets one lasting problem instead (SAFETY.md O13). A job is unreliable if all of this holds:
+ * messages, so it gets one lasting problem instead (ADD-ONS.md O13). A job is unreliable if all of this holds:
  *
  * 1. It has at least 5 failures that no retry has repaired.
  * 2. Its failures form at least 3 series. A "series" is one or more failures in a row: "fail fail ok fail" has two.

@@ -1,7 +1,7 @@
 /* job_tables.h - what the record of a job says about its named table.
  *
  * The file that was applied last speaks for the whole table. A host is "outdated" for a job if it has another command
- * or schedule than that file, or if that file has deleted the job. Such a host skips the job (SAFETY.md L24).
+ * or schedule than that file, or if that file has deleted the job. Such a host skips the job (ADD-ONS.md L57).
  *
  * The returned texts live until the caller's PHRASE_SCOPE ends. */
 #pragma once

@@ -117,7 +117,7 @@ static bool has_failed_since_last_success(const struct job *job, const char *nam
 }
 
 /* A broken host must not yield for ever. Its failures would drop out of job->runs, and its problem would end although
- * it has never succeeded (SAFETY.md L18).
+ * it has never succeeded (ADD-ONS.md L18).
  *
  * So this judges a shorter list, which forgets the failures two runs earlier. In these two runs the host can try again,
  * while its problem is still listed. */

@@ -14,7 +14,7 @@ static const char *name_in_holds(const struct member *member)
 }
 
 /* A host is here while any of its nodes answers. A host without a node counts as removed only if the hosts of all
- * members are known (SAFETY.md O12).
+ * members are known (ADD-ONS.md O12).
  *
  * hold->host_verified has three values:
  * - 0: the client has only claimed the name of its host.
@@ -26,7 +26,7 @@ struct lost_host lost_host_find(const struct members *members, const struct dloc
         uint64_t absent_ms = UINT64_MAX;
 
         /* A lease ends by itself, so its host does not matter. If a local user's host is not verified, the node's
-         * socket was forwarded to another machine, of which the cluster knows nothing (SAFETY.md Y9). */
+         * socket was forwarded to another machine, of which the cluster knows nothing (ADD-ONS.md Y9). */
         if (hold->session != 0 || !*hold->host || (!hold->host_verified && principal_is_local(hold->user)))
                 return (struct lost_host){ .presence = PRESENCE_HERE };
         if (hold->host_verified == DLOCK_HOST_REMOVED)

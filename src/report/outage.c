@@ -1,7 +1,7 @@
 /* outage.c - replays the history of a service's lock, and adds up the time in which the service was down.
  *
  * The holder of the lock records each phase of the service in an entry of the kind "state". An outage goes on even if
- * the service moves to another host (SAFETY.md O16). For example:
+ * the service moves to another host (ADD-ONS.md O16). For example:
  *
  *   time       entry           from then on
  *   12:00:00   web1 running    up             a run begins
@@ -144,7 +144,7 @@ void outage_follow_entry(struct service_outage *outage, const struct dlock_event
         /* These entries concern only the queue. */
         if (TEXT_IS_ONE_OF(event->kind, "wait", "leave"))
                 return;
-        /* The alarm tells a stop as the end of the problem, so earlier outages count no more (SAFETY.md O21). */
+        /* The alarm tells a stop as the end of the problem, so earlier outages count no more (ADD-ONS.md O21). */
         if (ends_stop(outage, event))
                 *outage = (struct service_outage){ .is_first_start = true };
         outage->is_released = strcmp(event->kind, "release") == 0;
@@ -180,7 +180,7 @@ void outage_follow_holder(struct service_outage *outage, const struct service_ho
         outage->since_wall_ms = MIN(outage->since_wall_ms, phase_began_ms);
 }
 
-/* A problem is not over while it is likely to return, so the service must run steadily first (SAFETY.md O16). */
+/* A problem is not over while it is likely to return, so the service must run steadily first (ADD-ONS.md O16). */
 bool outage_is_over(const struct service_outage *outage)
 {
         const bool is_unwatched_after_outage = outage->last.phase == SERVICE_NOT_WATCHED && outage->downtime.count > 0;

@@ -1,4 +1,4 @@
-/* outage.h - finds out when a service has not run, from the states in the history of its lock (SAFETY.md O16).
+/* outage.h - finds out when a service has not run, from the states in the history of its lock (ADD-ONS.md O16).
  *
  * A service runs on the host that holds its lock. That holder reports each phase, such as starting or running. A token
  * identifies one hold, so it changes when the service moves to another host.

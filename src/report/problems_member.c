@@ -92,7 +92,7 @@ static bool can_rule_out_gaps(const struct problems *problems)
         return were_all_members_checked && unreached_voters[0] == '\0' && find_apart_ms(problems->members) == 0;
 }
 
-/* Each warning of "dlockctl status" that lasts is also a problem (SAFETY.md O15). */
+/* Each warning of "dlockctl status" that lasts is also a problem (ADD-ONS.md O15). */
 void problems_find_warnings(struct problems *problems)
 {
         struct member_warning warning;
@@ -158,7 +158,8 @@ static const char *label_member(const struct problems *problems, const struct me
         return members_label(problems->members, member->name);
 }
 
-/* A long absence is a problem even without a vote, because the clients of that host need their node (SAFETY.md O14). */
+/* A long absence is a problem even without a vote, because the clients of that host need their node
+ * (ADD-ONS.md O14). */
 static void add_long_absence(struct problems *problems, const struct member *member)
 {
         const char *fact = phrase("%s has been %s for %s", label_member(problems, member), name_absence(member),

@@ -2,7 +2,7 @@
  *
  * A "warning" is a fault of one host, such as a missing unit or a stop that has failed. It can last for weeks while the
  * service runs on another host. A service has only one problem, so that problem must not hide an outage behind a
- * warning, or a danger behind an outage (SAFETY.md N7). */
+ * warning, or a danger behind an outage (ADD-ONS.md N7). */
 #pragma once
 
 #include "report/problems_service_now.h"

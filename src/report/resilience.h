@@ -19,7 +19,7 @@ bool member_is_damaged(const struct member *member);
 /* Returns true while the member's host shuts down, and its node still answers. */
 bool member_is_shutting_down(const struct member *member);
 /* Returns true for a voter that answers, has neither of these faults, and is not shutting down. Only such a voter
- * counts when people are told how many may fail (SAFETY.md O10). */
+ * counts when people are told how many may fail (ADD-ONS.md O35). */
 bool member_is_working(const struct member *member);
 
 /* Describes the next gap, or returns NULL after the last one. The cursor *at begins with 0. names_hosts adds the names

@@ -9,7 +9,7 @@
 /* After a move, the old holder joins the queue within this time. */
 #define REQUEUE_MS 10000
 
-/* The crashes on all hosts count together, so that a move does not end the problem (SAFETY.md O18). */
+/* The crashes on all hosts count together, so that a move does not end the problem (ADD-ONS.md O18). */
 static struct crashes sum_reported_crashes(const struct service *service)
 {
         struct crashes crashes = { .since_wall_ms = UINT64_MAX, .where = "", .last = "" };

@@ -51,7 +51,7 @@ const char *gate_compose_head(const char *name)
 }
 
 /* Returns one line for each mount point that the unit needs, or "". Without them, systemd could skip a mount just
- * before this host gets the lock, and then start the unit without its disk (SAFETY.md V16). Members other than the
+ * before this host gets the lock, and then start the unit without its disk (ADD-ONS.md V16). Members other than the
  * service get an assertion, because the supervisor would not notice that a condition has skipped them. */
 static char *compose_mount_conditions(struct systemd *systemd, const struct plan *plan, const char *unit)
 {
@@ -88,8 +88,8 @@ static bool is_helper_to_shut(struct systemd *systemd, const struct group *group
  *
  *   the unit                       its lines             their effect
  *   needs a mount                  ...PathIsMountPoint=  it never starts without its disk
- *   mounts a disk                  Upholds=GUARD         the guard runs while it is mounted (SAFETY.md V19)
- *                                  Before=RUNS           it is unmounted after the runs of jobs (SAFETY.md L48)
+ *   mounts a disk                  Upholds=GUARD         the guard runs while it is mounted (ADD-ONS.md V19)
+ *                                  Before=RUNS           it is unmounted after the runs of jobs (ADD-ONS.md L48)
  *                                  PropagatesStopTo=RUNS also if somebody stops only the mount
  *   is a helper that must be shut  Before=GUARD          it stops after the guard, as units stop in reverse order
  *

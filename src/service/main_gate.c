@@ -1,5 +1,5 @@
 /* dlock-gate - gives a gate to each unit that has joined the group of a service since "dlockctl service add"
- * (SAFETY.md V28). It runs as root, in dlock-gate@NAME.service.
+ * (ADD-ONS.md V28). It runs as root, in dlock-gate@NAME.service.
  *
  *   dlock-gate NAME
  *

@@ -13,7 +13,7 @@
  * setsid(2), and not a session of dlock. If except_session is 0, all processes count. It also returns true if a
  * cgroup cannot be read. */
 bool processes_exist(const char *cgroup, pid_t except_session);
-/* Sends the signal with this number once to each process, however many there are (SAFETY.md V22). */
+/* Sends the signal with this number once to each process, however many there are (ADD-ONS.md V22). */
 void processes_signal(const char *cgroup, int number);
 /* Sends SIGKILL to the processes of the cgroup. It repeats that, to catch processes that are forked meanwhile. */
 void processes_kill(const char *cgroup);

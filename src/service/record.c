@@ -67,7 +67,7 @@ FILE *record_open_expired(struct record_watch *watch, struct systemd *systemd)
 }
 
 /* Three kinds of unit are skipped:
- * - A unit with the flag no_daemon. Its only process is its stop command, which must not be killed (SAFETY.md V9).
+ * - A unit with the flag no_daemon. Its only process is its stop command, which must not be killed (ADD-ONS.md V9).
  * - dlock-address@. It need not be killed, because the kernel deletes its addresses in time.
  * - A unit that has no cgroup of its own. Its path may be "/", which would cover all processes of the host. */
 bool record_next_daemon(FILE *record, char ret_cgroup[PATH_MAX])

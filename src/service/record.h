@@ -18,8 +18,8 @@
 FILE *record_open(const char *path, uint64_t *ret_deadline_ms);
 /* The "gate" lets the units of the service start on this host (group.h). Returns true if it is open. The gate is open
  * if two files exist: the symbolic link that the parameter "gate" names, and the record that the parameter "path" names
- * (SAFETY.md V14). The link alone is not enough, because "dlockctl service add" also creates it on a host that does not
- * have the lock. */
+ * (ADD-ONS.md V14). The link alone is not enough, because "dlockctl service add" also creates it on a host that does
+ * not have the lock. */
 bool record_has_gate(const char *path, const char *gate);
 /* Returns true if the file system of this path is so full that a hold unit may be unable to write its record. */
 bool record_lacks_space(const char *path);
@@ -34,7 +34,7 @@ struct record_watch {
 };
 
 /* Returns the open record if its deadline has passed, so that the daemons of the service must be killed now
- * (SAFETY.md V13). Otherwise it returns NULL.
+ * (ADD-ONS.md V13). Otherwise it returns NULL.
  *
  * If the deadline was read while the file system was full (doubted_ms), it may be out of date, and the lease may still
  * be valid. The function then asks systemd, and returns the record only if the hold unit's process has ended. */

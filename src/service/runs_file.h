@@ -1,4 +1,4 @@
-/* runs_file.h - the file by which a service meets the jobs that follow it with --with (SAFETY.md L46, L48).
+/* runs_file.h - the file by which a service meets the jobs that follow it with --with (ADD-ONS.md L46, L48).
  *
  * A job runs as any user, and may come from a crontab, so no unit of the service knows it. Each user can read this
  * empty file, and so can put a read lock on it. The kernel drops that lock with its process, and names that process.

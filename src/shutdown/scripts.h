@@ -2,7 +2,7 @@
  *
  * A script may wait for dlock in turn. "systemctl stop docker.socket" is enough, because systemd stops sockets, mounts
  * and the firewall only after dlock. So a script gets a few seconds in which it can take a lock. After that, dlock runs
- * on only while this host has a new lock (SAFETY.md M12). */
+ * on only while this host has a new lock (ADD-ONS.md M22). */
 #pragma once
 
 #include "bus/systemd.h"

@@ -32,7 +32,7 @@ static void *reallocate(void *old, int size)
         return alloc_require(allocator.xRealloc(old, size));
 }
 
-/* P15: without memory, SQLite returns empty columns and reports bad pages, which would look like damage. So a failed allocation ends the
+/* P18: without memory, SQLite returns empty columns and reports bad pages, which would look like damage. So a failed allocation ends the
  * process, as it does in our own code. */
 static void set_up_memory(void)
 {

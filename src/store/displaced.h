@@ -1,7 +1,7 @@
 /* displaced.h - keeps the entries that dlock-redis pushes out of the log. Internal to store/.
  *
  * With dlock-redis, each Redis key is a lock. The entries for these keys can fill the log within minutes, and must not
- * push out the history of other locks (SAFETY.md O3). So while the log has such entries, all other entries are copied
+ * push out the history of other locks (ADD-ONS.md O3). So while the log has such entries, all other entries are copied
  * to the table "displaced" when they are trimmed. That table is cut back when it has more rows than the log.
  *
  * The table "last_key" has one row, with the index of the newest entry for a Redis key up to the base snapshot.

@@ -1,4 +1,4 @@
-/* name_index.h - tells which parts of the log name a lock, so that a search can skip the others (SAFETY.md O30).
+/* name_index.h - tells which parts of the log name a lock, so that a search can skip the others (ADD-ONS.md O37).
  *
  * Each reading of the problems asks for the history of each service, and a busy log has 100,000 entries about other
  * locks. An index in SQLite would slow each grant down. This one is in memory, and only searches fill it.

@@ -29,7 +29,7 @@
 /* --- reports --- */
 
 /* A report counts only while its process holds a write lock on the file. The kernel drops that lock when the process
- * ends, and so the report ends too (SAFETY.md O5). Other users cannot fake the lock, because a write lock needs the
+ * ends, and so the report ends too (ADD-ONS.md O5). Other users cannot fake the lock, because a write lock needs the
  * file open for writing. */
 static bool is_abandoned(int fd)
 {

@@ -59,7 +59,7 @@ static void make_path(const char *key, char ret_path[PATH_MAX])
 }
 
 /* A new file has the mode 0600, and becomes readable for all only after it is locked. Otherwise another user could take
- * a read lock first. The write lock would then fail, and there would be no report (SAFETY.md O6). */
+ * a read lock first. The write lock would then fail, and there would be no report (ADD-ONS.md O6). */
 static bool lock_and_fill(int fd, const struct bytes *text)
 {
         struct flock lock = { .l_type = F_WRLCK };

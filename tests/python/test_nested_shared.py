@@ -1,4 +1,4 @@
-"""A holder that asks for its shared lock again does not wait behind a writer, which waits for that holder (SAFETY.md H7)."""
+"""A holder that asks for its shared lock again does not wait behind a writer, which waits for that holder (ADD-ONS.md H7)."""
 import itertools
 import sys
 import textwrap

@@ -1,4 +1,4 @@
-"""A program that runs on while its node of "dlockd --dev" is replaced by an empty one (SAFETY.md A7)."""
+"""A program that runs on while its node of "dlockd --dev" is replaced by an empty one (SAFETY.md A7, A9)."""
 import contextlib
 import shutil
 import types

@@ -37,7 +37,7 @@ static void check_missed(struct sim *sim, const struct raft_entry *entry, const 
         if (start->now_wall_ms - wall_true_ms(start->now_wall_ms) != model->clock_ms)
                 error = (llabs(lag_of(sim, entry, start) - model->lag_ms)) / (int64_t)sim->due->interval_ms + 1;
         if (llabs((int64_t)run->missed - missed) > error)
-                sim_fail(sim, "L7: the run at %" PRIu64 " shows %" PRIu64 " missed due times, and not %" PRId64,
+                sim_fail(sim, "L53: the run at %" PRIu64 " shows %" PRIu64 " missed due times, and not %" PRId64,
                          entry->index, run->missed, missed);
 }
 
@@ -68,7 +68,7 @@ static void commit_run(struct sim *sim, const struct raft_entry *entry, const st
         if (due->pause_id != 0)
                 sim_fail(sim, "L13: the run at %" PRIu64 " begins in a pause", entry->index);
         if (due->is_deleted)
-                sim_fail(sim, "L24: the run at %" PRIu64 " is of a deleted job", entry->index);
+                sim_fail(sim, "L57: the run at %" PRIu64 " is of a deleted job", entry->index);
         due->before = *model;
         due->token = change->token;
         due->is_open = true;
@@ -175,7 +175,7 @@ static void commit_hosts_and_pause(struct sim *sim, uint64_t index, const struct
         for (const struct lock_job_host *host = job->hosts.all; host < job->hosts.all + job->hosts.count; host++)
                 is_equal = is_equal && host->id == due->host_ids[host->name[1] - '0'];
         if (!is_equal)
-                sim_fail(sim, "L12, L13: the job has other hosts or another pause after entry %" PRIu64, index);
+                sim_fail(sim, "L12, L13, L55: the job has other hosts or another pause after entry %" PRIu64, index);
 }
 
 /* Only the holder of the table's lock changes the table. A job that comes back keeps its pause and its open run. */

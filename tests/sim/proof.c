@@ -222,7 +222,7 @@ void proof_deliver(struct sim *sim, struct sim_node *node, const struct raft_mes
                 sim_fail(sim, "E9: node %u votes for id %" PRIu64 ", whose log is older", node->number + 1,
                          message->node);
         if (raft->effects.stage_count > stages_before && message->term != raft_term(raft))
-                sim_fail(sim, "S2: node %u stores a chunk of another term than its own", node->number + 1);
+                sim_fail(sim, "S9: node %u stores a chunk of another term than its own", node->number + 1);
         proof_watch_counts(sim, node);
 }
 

@@ -299,7 +299,7 @@ static void check_principal(struct sim *sim, const struct sim_client *client, co
                 sim_fail(sim, "client %u may not use an id that is its own", client->number);
         if (answer->outcome != LOCK_YES)
                 return;
-        /* F12: anybody may cancel under a transient id, and the entry of a request may have made the table forget it. */
+        /* F14: anybody may cancel under a transient id, and the entry of a request may have made the table forget it. */
         if (sim->has_holder_ids && first == 0)
                 first = sim->history->users[number][index - 1];
         if (sim->has_holder_ids && (first == 0 || request->kind == LOCK_CHANGE_CANCEL))

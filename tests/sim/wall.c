@@ -45,7 +45,7 @@ uint64_t wall_true_ms(uint64_t wall_ms)
         return (wall_ms + MOST_HOURS * HOUR_MS - EPOCH_MS) % HOUR_MS;
 }
 
-/* The only voter may also have elected a node that has just given up its vote (M4). */
+/* The only voter may also have elected a node that has just given up its vote (M20). */
 static bool votes_alone_with_wrong_clock(const struct sim *sim, uint64_t term)
 {
         return raft_configuration_voters(sim->configuration) == 1 &&

@@ -164,7 +164,7 @@ void watch_message(struct sim *sim, struct sim_node *node, const struct raft_mes
         if (message->term >= SIM_TERMS)
                 sim_fail(sim, "terms grow without end");
         if (!message->pre && message->term > disk->hard.term)
-                sim_fail(sim, "P1: node %u speaks in term %" PRIu64 ", its disk knows %" PRIu64, node->number + 1, message->term, disk->hard.term);
+                sim_fail(sim, "P17: node %u speaks in term %" PRIu64 ", its disk knows %" PRIu64, node->number + 1, message->term, disk->hard.term);
         if (message->kind == RAFT_VOTE_REPLY && message->granted && !message->pre)
                 watch_vote(sim, node, message);
         if (message->kind == RAFT_VOTE && message->pre && message->index > disk->log_last)

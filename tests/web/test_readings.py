@@ -1,4 +1,4 @@
-"""A reading finds each service among any number of locks (SAFETY.md O31), and dlock-web can end it at any time."""
+"""A reading finds each service among any number of locks (ADD-ONS.md O31), and dlock-web can end it at any time."""
 
 import contextlib
 import json

@@ -1,4 +1,4 @@
-/* memory.h - keeps a process in memory (SAFETY.md T20).
+/* memory.h - keeps a process in memory (ADD-ONS.md T20).
  *
  * When memory runs short, the kernel drops the code of programs long before its OOM killer acts. A process then waits
  * for the disk at each step, which can take longer than a lease. */

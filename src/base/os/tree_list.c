@@ -38,7 +38,7 @@ bool tree_list_has(const struct tree_list *list, const struct tree_process *proc
 /* --- children --- */
 
 /* A process that adopts orphans keeps the list of its children open. If it kills them, it adopts theirs. So it can kill
- * the whole tree, level by level, when it can open no file any more (SAFETY.md T23). */
+ * the whole tree, level by level, when it can open no file any more (ADD-ONS.md T23). */
 static struct {
         pid_t pid;
         FILE *children;

@@ -4,7 +4,7 @@
  * differ from these, or if they have lasted so long that people need a reminder.
  *
  * All hosts find the same difference, but only one should send it. So a host takes the program's lock, compares again,
- * sends, and records what it has told. If it fails, the next host still finds the difference (SAFETY.md N1).
+ * sends, and records what it has told. If it fails, the next host still finds the difference (ADD-ONS.md N1).
  *
  * The program's lock is also a job, and each message is recorded as a run of it. So the cluster knows who has sent the
  * last message, when that was, and whether the program has failed. */

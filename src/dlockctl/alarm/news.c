@@ -51,7 +51,7 @@ int news_find(const struct sender *sender, struct news *news)
         return EXIT_YES;
 }
 
-/* Two kinds of new problems may be false alarms, so they are announced only if they outlast a wait (SAFETY.md N5).
+/* Two kinds of new problems may be false alarms, so they are announced only if they outlast a wait (ADD-ONS.md N5).
  * Returns the length of that wait. */
 static uint64_t find_confirm_ms(const struct changes *changes)
 {

@@ -85,7 +85,7 @@ static enum node_state find_node_state(enum host_role role)
         return NODE_FAILED;
 }
 
-/* Only a failure that two looks in a row have seen is announced (SAFETY.md N6). */
+/* Only a failure that two looks in a row have seen is announced (ADD-ONS.md N6). */
 uint64_t outage_track_node(enum host_role role)
 {
         const uint64_t earlier_failure_wall_ms = read_time(FILE_FIRST_FAILURE); /* 0: the last look saw none */

@@ -17,7 +17,7 @@
 #define COPY_BYTES 65536
 
 /* Returns the path of a local node's socket. The library chooses it, because it prefers a node that is a member.
- * Only --server can name another socket, because the client must not choose it (SAFETY.md Y3). The environment is
+ * Only --server can name another socket, because the client must not choose it (ADD-ONS.md Y3). The environment is
  * ignored, because sshd may let the client set it. So is client.ini, which may name an ssh:// address again. */
 static const char *find_node(struct tool *tool)
 {

@@ -73,7 +73,7 @@ bool bound_only_commands_left(const struct bound *bound)
         for (size_t i = 0; i < bound->list.count; i++) {
                 const struct bound_unit *unit = bound->list.units + i;
 
-                /* This host must not wait for the lock again while it has the old file system (SAFETY.md V15). */
+                /* This host must not wait for the lock again while it has the old file system (ADD-ONS.md V15). */
                 if ((bound_is_disk(unit) || is_mount_or_swap(unit->name)) && unit->active)
                         return false;
                 if (!unit->is_spared && (unit->active || has_processes(unit)))

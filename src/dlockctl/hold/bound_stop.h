@@ -5,7 +5,7 @@
  *
  * Three kinds of unit get special treatment:
  * - A "spared" unit runs nothing but its stop command, such as umount(8). It is never killed, because only that command
- *   undoes the unit's work (SAFETY.md V9).
+ *   undoes the unit's work (ADD-ONS.md V9).
  * - dlock-disk@, the "guard", has only a stop command, which ends other processes that use the service's disks.
  * - dlock-address@ keeps the floating IP addresses of the service. */
 #pragma once
@@ -27,5 +27,5 @@ bool bound_may_kill(const struct bound_unit *unit);
  * inactive then may have started since. */
 void bound_kill_leftovers(const struct bound *bound);
 /* Call this when the time for an orderly stop is over. It ends the processes of all units that are not spared, and
- * tells the guard to kill the users of the disks at once (SAFETY.md V19). It does not wait, and can be repeated. */
+ * tells the guard to kill the users of the disks at once (ADD-ONS.md V19). It does not wait, and can be repeated. */
 void bound_kill_all(struct bound *bound);

@@ -3,7 +3,7 @@
  * "dlockctl hold" keeps a lock for the units that are "bound" to its own unit, the "main unit" (bound.h). When the
  * lease runs out, it kills their processes, which ends the work of a daemon. But some work needs no process: a file
  * system stays mounted, and the network interface of wg-quick@ stays up. Only the stop command of the unit undoes such
- * work. So a unit without a daemon is "spared": it is not killed, and its stop command can finish (SAFETY.md V9).
+ * work. So a unit without a daemon is "spared": it is not killed, and its stop command can finish (ADD-ONS.md V9).
  *
  * The units are read again and again, and one such pass is a "look". A result is valid only if systemd->error is 0
  * afterwards. After the first error, further questions return at once, so no single answer needs a check. */

@@ -1,4 +1,4 @@
-/* hold_former.c - releases a lock that the previous process of this hold unit has left behind (SAFETY.md V8).
+/* hold_former.c - releases a lock that the previous process of this hold unit has left behind (ADD-ONS.md V8).
  *
  * That process stopped all its units, but reached no majority to release the lock. It left its record in /run, so this
  * process can safely release the lock under the old client id.

@@ -1,4 +1,4 @@
-/* hold_inherit.h - replaces a running "dlockctl hold" after an upgrade, while its service goes on (SAFETY.md V12).
+/* hold_inherit.h - replaces a running "dlockctl hold" after an upgrade, while its service goes on (ADD-ONS.md V12).
  *
  * The "old process" renews the lease of the service's lock, as the main process of a systemd unit. A reload of that
  * unit runs "dlockctl hold --inherit", the "parent". It forks the "heir", which reports each step through a pipe:

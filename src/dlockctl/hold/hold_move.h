@@ -1,4 +1,4 @@
-/* hold_move.h - asks the cluster whether a better host waits for the service (SAFETY.md V6).
+/* hold_move.h - asks the cluster whether a better host waits for the service (ADD-ONS.md V6).
  *
  * Each host runs "dlockctl hold" for the service, which this file calls a hold. One has the lock, and the others wait
  * in its queue. move_rules.h decides which of them is better. This file fetches the facts for it, at two times:

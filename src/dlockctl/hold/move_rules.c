@@ -98,7 +98,7 @@ bool move_rules_has_better_host(const struct move_memory *memory, struct move_fa
         /* The target of a move gets the lock if all waiters before it are hold units, because these pass it on. */
         if (has_target(memory) && services_can_reach(queue, memory->target))
                 return true;
-        /* This host fails the check of --check-standbys, and a waiter passes it (SAFETY.md V17). */
+        /* This host fails the check of --check-standbys, and a waiter passes it (ADD-ONS.md V17). */
         if (facts.standing->service.fitness == FITNESS_FAILS && services_has_fit_waiter(queue))
                 return true;
         switch (choose_yield_or_stay(memory, facts)) {
@@ -130,7 +130,7 @@ void move_rules_set_target(struct move_memory *memory, const char *client)
 void move_rules_note_standing(struct move_memory *memory, struct move_facts facts)
 {
         /* A host that fails the check of --check-standbys cannot serve. So it passes the lock on even if it has just
-         * done so (SAFETY.md V17). */
+         * done so (ADD-ONS.md V17). */
         if (facts.standing->is_unfit)
                 memory->stay_until_ms = 0;
         if (!has_failing_part(facts))

@@ -1,4 +1,4 @@
-/* move_rules.h - decides whether the holder of a service's lock gives it up to a waiting host (SAFETY.md V6).
+/* move_rules.h - decides whether the holder of a service's lock gives it up to a waiting host (ADD-ONS.md V6).
  *
  *   this host                                          gives the lock to
  *   has been asked to move the service                 the host that "dlockctl service move" has chosen
@@ -9,7 +9,7 @@
  *
  * One row is enough. The reasons to stay keep a service that is unhealthy everywhere from moving in circles.
  *
- * A slow start limits the last row (SAFETY.md V26). Within --grace, the service stays. A start that is "prolonged",
+ * A slow start limits the last row (ADD-ONS.md V37). Within --grace, the service stays. A start that is "prolonged",
  * because the last one here was interrupted, gives way only to an "untried" host: a healthy one whose last start has
  * neither run out of time nor failed. The others would only begin the same slow start again, or hand it back.
  *

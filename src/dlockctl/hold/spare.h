@@ -1,4 +1,4 @@
-/* spare.h - decides whether an active unit is spared when the lease of its service runs out (SAFETY.md V9).
+/* spare.h - decides whether an active unit is spared when the lease of its service runs out (ADD-ONS.md V9).
  *
  * A daemon must be killed then, but a stop command such as umount(8) must finish. So a unit is spared if it has no
  * daemon. The processes of a command can be mistaken for one. The functions therefore also get was_spared, which is

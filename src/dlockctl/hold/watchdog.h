@@ -1,4 +1,4 @@
-/* watchdog.h - kills "dlockctl hold" if it hangs (SAFETY.md T12, T13).
+/* watchdog.h - kills "dlockctl hold" if it hangs (ADD-ONS.md T12, T13).
  *
  * That process must stop the units of a service before its lease ends. If it hangs, it cannot do that. So it is killed,
  * and systemd then runs "dlockctl hold --finish", which stops the units in its place.

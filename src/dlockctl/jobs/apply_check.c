@@ -156,7 +156,7 @@ static bool matches_with_full_path(const struct job_setup *installed, const stru
         char found[PATH_MAX];
         char *full_line;
 
-        /* A search by root would tell the author of a table which private directories exist (SAFETY.md L28). */
+        /* A search by root would tell the author of a table which private directories exist (ADD-ONS.md L59). */
         if (wanted->table)
                 full_line = phrase("%s", guess_full_path(installed, job_path, program));
         else if (search_program_in(job_path, program, found) == 0)

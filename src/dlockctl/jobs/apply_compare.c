@@ -86,7 +86,7 @@ static const char *find_added_job(const struct apply_steps *wanted)
 }
 
 /* A job that goes while another comes may be the same work under a new name, and so under another lock. So the old job
- * must not be running, and no other host may start it (SAFETY.md L22). Returns the problem, or NULL. */
+ * must not be running, and no other host may start it (ADD-ONS.md L22). Returns the problem, or NULL. */
 static const char *judge_rename(struct dlock *dlock, const struct job *old, const char *new_name)
 {
         const char *others = hosts_list_others(dlock, old, /* only_timers= */ false);

@@ -50,7 +50,7 @@ static const char *parse_line(const struct job_options *options, struct crontab 
                 file->table = NULL;
                 return "only an export names its tables: expected no such line with --table or --user";
         }
-        /* Root looks at no path from the file of a table (SAFETY.md L28). */
+        /* Root looks at no path from the file of a table (ADD-ONS.md L59). */
         if (file->required && (options->table || options->user))
                 return "only an export requires files: expected no such line with --table or --user";
         if (file->required && !file_may_exist(file->required))

@@ -1,4 +1,4 @@
-/* command_file.h - the file with the command of a job, which only root can read (SAFETY.md L38).
+/* command_file.h - the file with the command of a job, which only root can read (ADD-ONS.md L38).
  *
  * A command may have a password, and systemd shows each unit to every user. So the unit only names a variable:
  *

@@ -34,7 +34,7 @@ struct job_setup {
         int command_error; /* -errno if that file cannot be read, as by all users but root. The command is then "" */
 };
 
-/* Returns a hash of the user, the command and --with, which is never 0. Hosts compare these hashes (SAFETY.md L20), so
+/* Returns a hash of the user, the command and --with, which is never 0. Hosts compare these hashes (ADD-ONS.md L20), so
  * every version must compute the same one. */
 uint32_t job_hash_command(const struct job_setup *setup);
 

@@ -191,7 +191,7 @@ const char *unit_text_compose_service(const struct job_setup *setup)
                    setup->user, directory);
         if (setup->table && setup->variables.count > 0)
                 phrase_add(&text, "%s", format_credentials(setup));
-        /* etc/job.conf names this file with "-", which makes systemd ignore any failure to read it (SAFETY.md L29). */
+        /* etc/job.conf names this file with "-", which makes systemd ignore any failure to read it (ADD-ONS.md L29). */
         if (!setup->table && setup->variables.count > 0)
                 phrase_add(&text, "%s", VARIABLES_LINE);
 

@@ -98,7 +98,7 @@ static bool check_copies(const char *old_name, const char *new_name)
 }
 
 /* A job enters or leaves a table if the user is the same, and two of these are too: name, schedule, command
- * (SAFETY.md L27). */
+ * (ADD-ONS.md L27). */
 static bool crosses_table(const struct job_setup *installed, const struct job_setup *wanted)
 {
         const struct job_setup *plain = wanted->table ? installed : wanted;

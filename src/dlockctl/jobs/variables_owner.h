@@ -1,5 +1,5 @@
-/* variables_owner.h - keeps an administrator's file in /etc/default with the job for which it was written (SAFETY.md
- * L39).
+/* variables_owner.h - keeps an administrator's file in /etc/default with the job for which it was written (ADD-ONS.md
+ * L39, L60).
  *
  * That file is named after its job, and so is the directory of its drop-ins. Two things can go wrong:
  *

@@ -21,5 +21,5 @@ bool with_is_gate_open(const char *service);
 /* Returns true if this host has the service, and it is "running". */
 bool with_is_running(const char *service);
 /* Returns the service that this host must follow, or NULL. If its job lacks the option, it adopts that of the other
- * hosts, because it would otherwise take their runs (SAFETY.md L49). */
+ * hosts, because it would otherwise take their runs (ADD-ONS.md L49). */
 const char *with_find_service(struct dlock *dlock, const struct job *job, const char *own_option, bool is_in_table);

@@ -1,5 +1,5 @@
 /* loss.h - after the loss of a lock, asks the cluster when another client can get it.
- * The work must get SIGKILL before that (SAFETY.md T21).
+ * The work must get SIGKILL before that (ADD-ONS.md T21).
  *
  * The holder's own clock cannot tell that. It stands still while a hypervisor pauses the host, and a holder may hear of
  * "break --now" late. So the lock-delay may be over although the deadline of the lease seems far away. */

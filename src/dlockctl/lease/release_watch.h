@@ -2,7 +2,7 @@
  *
  * The cluster reports each release, but cannot tell the scripts of one user apart. So if the script PID itself calls
  * "dlockctl unlock", that command first sends a notice to a socket of the keeper (unlock_notice.h). A release without
- * a notice comes from somebody else, and the script must be stopped (SAFETY.md T16). */
+ * a notice comes from somebody else, and the script must be stopped (ADD-ONS.md T16). */
 #pragma once
 
 #include "script_work.h"

@@ -6,7 +6,7 @@
  *     SIGTERM -- grace_ms --> SIGKILL -- margin_ms --> deadline -- lock_delay_ms --> another host gets the lock
  *
  * So a long lease survives a long "silence", in which the cluster does not answer. With a short one, another host takes
- * over sooner. SAFETY.md derives these times. Returned strings come from phrase(), and need no free(). */
+ * over sooner. ADD-ONS.md derives these times. Returned strings come from phrase(), and need no free(). */
 #pragma once
 
 #include "lease.h"
@@ -23,7 +23,7 @@ uint32_t times_read_service(const char *text);
  * which the administrator may have changed. Returns 0, or the exit status after a message. */
 int times_plan_service(const struct terms *terms, const char *added_options, struct lease_times *ret_times);
 
-/* Lengthens the ttl of a job to fit the time to its next run. grace_ms and margin_ms do not change (SAFETY.md T11).
+/* Lengthens the ttl of a job to fit the time to its next run. grace_ms and margin_ms do not change (ADD-ONS.md T11).
  * late_after_ms may be 0. */
 void times_lengthen_for_job(struct lease_times *times, uint64_t interval_ms, uint64_t late_after_ms);
 

@@ -81,7 +81,7 @@ static bool may_be_behind_writer(const struct waiting *waiting, const struct dlo
         return shown->count > 0 && shown->rows[0].waiting > 1;
 }
 
-/* A reader below a reader would wait forever behind a writer (SAFETY.md H7). */
+/* A reader below a reader would wait forever behind a writer (ADD-ONS.md H7). */
 static void give_up_if_caller_blocks(struct waiting *waiting)
 {
         if (!callers_block_waiter(waiting->dlock, waiting->lock, waiting->terms->slots))

@@ -31,5 +31,5 @@ enum own_holds_verdict {
 void own_holds_remember_request(const struct tool *tool, const char *lock, uint32_t pid);
 void own_holds_remember_answer(const struct tool *tool, const char *lock, const struct dlock_answer *answer);
 bool own_holds_has_asked(const struct tool *tool, const char *lock);
-/* Takes a hold of this client. The pid is that of its row: the answer to a check has none (SAFETY.md T32). */
+/* Takes a hold of this client. The pid is that of its row: the answer to a check has none (ADD-ONS.md T32). */
 enum own_holds_verdict own_holds_judge(const struct tool *tool, const char *lock, uint64_t token, uint32_t pid);

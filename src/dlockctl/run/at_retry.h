@@ -1,4 +1,4 @@
-/* at_retry.h - spreads the tries of "dlockctl run --at --until-success" (SAFETY.md L50).
+/* at_retry.h - spreads the tries of "dlockctl run --at --until-success" (ADD-ONS.md L50).
  *
  * A due time has three tries. If the job's target is down for a moment, quick tries would all fail. So a try that
  * follows a failure of the command waits: a minute for the second try, and three more for the third. No try waits after

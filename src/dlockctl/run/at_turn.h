@@ -5,7 +5,7 @@
  *
  * The delay helps only while the others can use it. They cannot while the due time is "blocked": the previous run still
  * lasts, or the cluster has no leader. Each host would then use its delay up, and later all would race for the lock as
- * equals. So the delay must come after the block has ended (SAFETY.md L17, L18). */
+ * equals. So the delay must come after the block has ended (ADD-ONS.md L17, L18). */
 #pragma once
 
 #include "at_due.h"

@@ -145,7 +145,7 @@ void child_kill_all(struct child *child)
 {
         cgroup_kill(run_cgroup(child->plan));
         tree_kill(&child->tree);
-        /* The command must die even on a host that is short of resources (SAFETY.md T23). tree_kill() needs memory and
+        /* The command must die even on a host that is short of resources (ADD-ONS.md T23). tree_kill() needs memory and
          * the kernel's lists of children, and this kill works without them. */
         if (child->state != CHILD_ENDED)
                 (void)kill(child->process.pid, SIGKILL);

@@ -78,7 +78,7 @@ bool ending_must_tell_caller(const struct ending *ending)
         return ending->has_cut_work && !ending->is_recorded;
 }
 
-/* A command that has failed keeps its own status, which says more (SAFETY.md T33). */
+/* A command that has failed keeps its own status, which says more (ADD-ONS.md T33). */
 int ending_get_exit_status(const struct ending *ending)
 {
         if (ending->child->exit_status == EXIT_SUCCESS && ending_must_tell_caller(ending))

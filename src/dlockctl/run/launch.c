@@ -41,7 +41,7 @@ bool launch_begin(struct child *child, const struct parent_link *parent, const s
         if (!atomic_compare_exchange_strong(&shared->phase, &expected, RUN_HELD))
                 return false;
         environment_complete(shared, child->process.pid, dlock_hold_get_deadline(hold));
-        /* The guardian may hang at any moment, so the others must know before the command runs (SAFETY.md T26). */
+        /* The guardian may hang at any moment, so the others must know before the command runs (ADD-ONS.md T26). */
         announce_start(child, parent);
         /* If it has hung just before that, nobody was watching, and another client may have the lock by now. */
         if (dlock_hold_get_state(hold) == DLOCK_LOST)

@@ -1,6 +1,6 @@
 /* mail.h - mails the end of a failed run's output to $MAILTO, for a job with a timer. Without that variable and
  * without an alarm, the job's user gets the mail, as under cron.
- * Only the host of that run sends a mail, and the mailer changes no result (SAFETY.md L19).
+ * Only the host of that run sends a mail, and the mailer changes no result (ADD-ONS.md L19, L56).
  *
  * The script job-mail copies the output to the journal, and keeps its end. Like dlockctl, it runs as the job's user.
  * A program of root could read the journal instead, but would get the job's variables, such as LD_LIBRARY_PATH. */

@@ -11,7 +11,7 @@
  * Returns skip, or the failure of name_conflict_check_skip_of_root(). */
 struct conclusion name_conflict_check_skip(const struct start *start, struct conclusion skip);
 /* Returns a failure in place of skip if root has started the job, but it belongs to another user. Otherwise any user
- * could take the name first, run or pause the job, and so silently stop a job in root's crontab (SAFETY.md L33). */
+ * could take the name first, run or pause the job, and so silently stop a job in root's crontab (ADD-ONS.md L33). */
 struct conclusion name_conflict_check_skip_of_root(const struct start *start, const struct job *job,
                                                    struct conclusion skip);
 /* The same before the name has a job. Another user's "lock --once-per" may then have begun the period. */

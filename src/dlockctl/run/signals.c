@@ -132,7 +132,7 @@ static void add_to_batch(const struct run_plan *plan, struct batch *batch, const
 {
         atomic_store(&plan->shared->passing_on, true); /* for signals_wait_for_parent() */
         batch->counts[info->ssi_signo]++;
-        /* If the guardian hangs, no sender may delay the parent's kill (SAFETY.md T26). */
+        /* If the guardian hangs, no sender may delay the parent's kill (ADD-ONS.md T26). */
         if (atomic_load(&plan->shared->phase) == RUN_HELD)
                 batch->end_ms = MIN(batch->end_ms, run_take_over_at_ms(plan));
         if (clock_boottime_ms() < batch->end_ms)

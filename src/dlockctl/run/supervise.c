@@ -202,7 +202,7 @@ static void check_lock(struct supervision *run, enum lock_state state_if_lost)
         begin_stop(run);
 }
 
-/* Without its service, the command may see an empty directory, and still succeed (SAFETY.md L47). */
+/* Without its service, the command may see an empty directory, and still succeed (ADD-ONS.md L47). */
 static void check_service(struct supervision *run, bool has_command_ended)
 {
         if (run->service != SERVICE_STAYS || !tie_has_service_left(run->tie))

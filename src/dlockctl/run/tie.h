@@ -6,7 +6,7 @@
  *   the state       the supervisor writes "running" there while all units run, and the check passes
  *   the runs file   has the time of the last good check, and keeps the disks mounted (service/runs_file.h)
  *
- * A run needs all three to begin, and goes on while the gate and the runs file exist (SAFETY.md L45 to L48). */
+ * A run needs all three to begin, and goes on while the gate and the runs file exist (ADD-ONS.md L45 to L48). */
 #pragma once
 
 #include "dlockctl/jobs/with.h"

@@ -1,4 +1,4 @@
-/* variables_check.h - keeps the service of a job from running it without its variables (SAFETY.md L29).
+/* variables_check.h - keeps the service of a job from running it without its variables (ADD-ONS.md L29).
  *
  * Without CACHE, the command "rm -r $CACHE/tmp" would delete the wrong files. systemd reads the files of the variables,
  * and starts nothing if it cannot read those of "job apply". But a drop-in can make it leave them out. The job's user

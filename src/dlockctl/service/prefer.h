@@ -1,4 +1,4 @@
-/* prefer.h - brings a service back to a host that has --prefer (SAFETY.md V18).
+/* prefer.h - brings a service back to a host that has --prefer (ADD-ONS.md V18).
  *
  * A service runs on the "holder" of its lock. Its other hosts are "waiters", in the list "next". On a preferred host,
  * the supervisor of the service keeps "dlockctl service move --when-due" running. That polls the cluster, and moves the

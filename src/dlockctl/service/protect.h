@@ -1,4 +1,4 @@
-/* protect.h - keeps other users from taking the lock of a service (SAFETY.md V30).
+/* protect.h - keeps other users from taking the lock of a service (ADD-ONS.md V30).
  *
  * Without a rule, any user can wait for that lock. When the service next stops or moves, the first waiter gets it, and
  * the service runs nowhere. So "service add" sets a rule that admits only the user of the hold units. No rule refuses

@@ -18,7 +18,7 @@ void service_check_members(const struct tool *tool);
 void service_check_unit(struct systemd *systemd, const struct setup *setup);
 
 /* Refuses a disk that another service also uses. Each has its own lock, so two hosts could mount it at once
- * (SAFETY.md V20). With --again it only warns. */
+ * (ADD-ONS.md V20). With --again it only warns. */
 void service_check_disks(const struct service_options *options, struct systemd *systemd, const struct setup *setup,
                          const struct group *group);
 

@@ -1,4 +1,4 @@
-/* starters.h - keeps a service from starting on a host that "dlockctl service remove" has taken it from (SAFETY.md
+/* starters.h - keeps a service from starting on a host that "dlockctl service remove" has taken it from (ADD-ONS.md
  * V31).
  *
  * The "group" of a service is the service with the units that move with it. Once their start conditions are deleted,

@@ -9,7 +9,7 @@
  * "service remove" breaks the lock of its own host, and the last one ends the stop.
  *
  * Either all hosts are recorded, or none is. In the second case only "service start" ends the stop, because a host that
- * was overlooked would otherwise start the service (SAFETY.md V11).
+ * was overlooked would otherwise start the service (ADD-ONS.md V11).
  *
  * "setup" has the names of the service. If the cluster does not answer, these functions exit with a message, unless
  * their comment says otherwise. */

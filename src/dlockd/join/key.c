@@ -92,7 +92,7 @@ int daemon_take_key(struct daemon *daemon)
         /* The key may be loaded already, because several steps of the start call this function. */
         if (daemon->key)
                 return 0;
-        /* With another key, the other hosts would refuse this node (SAFETY.md L30). */
+        /* With another key, the other hosts would refuse this node (ADD-ONS.md L30). */
         if (!given && find_key_drop_in(&daemon->config, drop_in) && !has_last_key(daemon->config.directory, path)) {
                 (void)snprintf(line, sizeof(line),
                                "systemd has not passed the credential dlock.key of %.200s: if a later drop-in empties "

@@ -1,5 +1,5 @@
 /* ended.h - stops a node and keeps it from starting again, because "dlockctl recover" on another member has replaced
- * its cluster (SAFETY.md B5). That other member is the "recovered node".
+ * its cluster (SAFETY.md B9). That other member is the "recovered node".
  *
  * Suppose that this node is started again while the recovered node is down. Nobody could then tell this node that its
  * cluster has been replaced, and the old cluster could come back to life. To prevent that, this node writes the file

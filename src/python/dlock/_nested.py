@@ -1,4 +1,4 @@
-"""Ends the wait of a holder that asks for its shared lock again, if that wait cannot succeed (SAFETY.md H7).
+"""Ends the wait of a holder that asks for its shared lock again, if that wait cannot succeed (ADD-ONS.md H7).
 
 A reader gets its lock a second time, unless a writer waits. Then the request stands behind that writer, and the writer waits for the reader's first hold.
 The same goes for slots. Here a "writer" is any waiter with another mode.

@@ -1,6 +1,6 @@
 /* file_system.h - finds the processes that use the file system of a block device, by searching /proc.
  *
- * Such processes keep the disk of a service from being unmounted, so dlock-disk ends them (SAFETY.md V19). They are
+ * Such processes keep the disk of a service from being unmounted, so dlock-disk ends them (ADD-ONS.md V19). They are
  * called the "users" of the file system here.
  *
  * A file is on the file system if the file has the file system's device number. Paths prove nothing, because the same

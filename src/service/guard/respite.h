@@ -1,4 +1,4 @@
-/* respite.h - decides when dlock-disk may kill a dlockctl whose command it has killed (SAFETY.md V23).
+/* respite.h - decides when dlock-disk may kill a dlockctl whose command it has killed (ADD-ONS.md V23).
  *
  * dlockctl holds a lock for its command. So it must outlive the command, and should get time to release that lock. */
 #pragma once

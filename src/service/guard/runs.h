@@ -1,5 +1,5 @@
 /* runs.h - the stop command of dlock-runs@NAME, which keeps the disks of a service mounted until the runs of its jobs
- * have ended (SAFETY.md L48).
+ * have ended (ADD-ONS.md L48).
  *
  * A backup that lost its disk would see an empty directory, and might still succeed. Each mount of the group is ordered
  * before this unit, so systemd unmounts it only after this command. A run stops by itself (dlockctl/run/tie.h). This

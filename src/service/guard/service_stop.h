@@ -1,4 +1,4 @@
-/* service_stop.h - tells how far the stop of a service has come, and so what dlock-disk may do (SAFETY.md V19). */
+/* service_stop.h - tells how far the stop of a service has come, and so what dlock-disk may do (ADD-ONS.md V19). */
 #pragma once
 
 #include "service/group.h"

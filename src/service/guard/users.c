@@ -154,7 +154,7 @@ void users_signal_one(const struct users_pass *pass, pid_t pid)
         if (pid == 1 || !file_system_confirm_user(pass->disk, pid))
                 return;
         /* "dlockctl hold" kills the service's own processes, because it knows which of them are stop commands that must
-         * be allowed to finish (SAFETY.md V9). */
+         * be allowed to finish (ADD-ONS.md V9). */
         if (group_has(pass->group, user_find_unit(pid)))
                 return;
         if (process_is_dlockctl(pid))

@@ -1,11 +1,11 @@
-/* users.h - ends the processes that keep the disk of a stopped service busy (SAFETY.md V19).
+/* users.h - ends the processes that keep the disk of a stopped service busy (ADD-ONS.md V19).
  *
  * Another host may mount the disk only after this one has unmounted it, and a shell with its working directory there is
  * enough to prevent that. Such a process is a "user" of the disk. The program dlock-disk makes one "pass" after another
  * until the disk is free. Each pass signals the users, first with SIGTERM and later with SIGKILL, and does not wait.
  *
  * One kind of user needs care. "dlockctl run" holds a lock for a command. If dlockctl were killed first, the command
- * would go on without its lock. So dlockctl is killed last (SAFETY.md V23). For example:
+ * would go on without its lock. So dlockctl is killed last (ADD-ONS.md V23). For example:
  *
  *   0.0 s  the command and dlockctl get SIGTERM, and the command ignores it
  *   3.0 s  the command gets SIGKILL

@@ -1,4 +1,4 @@
-/* allowance.h - gives a slow start more time after each interruption, so that it finishes (SAFETY.md V26).
+/* allowance.h - gives a slow start more time after each interruption, so that it finishes (ADD-ONS.md V26).
  *
  * A "start" lasts until the service's check passes. dlock cannot tell a slow start, such as the recovery of a database,
  * from one that hangs. So it interrupts a start that outlasts its grace, by a move or a restart. The next start on this

@@ -1,4 +1,4 @@
-/* bad_stops.h - finds the units of a service that may still be in effect on a host without its lock (SAFETY.md V10).
+/* bad_stops.h - finds the units of a service that may still be in effect on a host without its lock (ADD-ONS.md V10).
  *
  * A unit whose stop command has failed may have left something behind, such as a network interface. A person must clean
  * up after it, so such a unit is reported, and never reset.

@@ -5,7 +5,7 @@
  *
  * The supervisor's unit may set User=. The supervisor itself still runs as root, because its ExecStart= begins with
  * "!". It runs only the check as that user. If the unit sets no User=, the check runs as root too. In both cases the
- * check inherits neither the supervisor's capabilities nor its file descriptors (SAFETY.md V7). */
+ * check inherits neither the supervisor's capabilities nor its file descriptors (ADD-ONS.md V7). */
 #pragma once
 
 #include <stdbool.h>
@@ -31,7 +31,7 @@ struct check {
 
 struct check_result {
         /* "" if the check has passed, and otherwise why it has failed. That may quote the last line of its output,
-         * which can hold a password. So only root and the journal may see this text (SAFETY.md V29). */
+         * which can hold a password. So only root and the journal may see this text (ADD-ONS.md V29). */
         char text[CHECK_RESULT_BYTES];
         int status_with_output; /* the exit status of the command if the text quotes its output; otherwise 0 */
 };

@@ -10,7 +10,7 @@
 enum check_target {
         CHECK_NOTHING, /* the user has given no check */
         CHECK_SERVICE, /* it runs only while all units of the service do */
-        CHECK_HOST,    /* with --check-standbys, it runs on every host at all times (SAFETY.md V17) */
+        CHECK_HOST,    /* with --check-standbys, it runs on every host at all times (ADD-ONS.md V17) */
 };
 
 struct check_settings {

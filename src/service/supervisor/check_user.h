@@ -1,4 +1,4 @@
-/* check_user.h - takes the supervisor's rights away from the process that runs a health check (SAFETY.md V7). */
+/* check_user.h - takes the supervisor's rights away from the process that runs a health check (ADD-ONS.md V7). */
 #pragma once
 
 /* The user of the check, as in User=, Group= and SupplementaryGroups= of a unit. Each is a name or a number. "groups"

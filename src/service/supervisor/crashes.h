@@ -1,4 +1,4 @@
-/* crashes.h - counts the crashes of a service, in order to tell people of a crash loop (SAFETY.md O18).
+/* crashes.h - counts the crashes of a service, in order to tell people of a crash loop (ADD-ONS.md O18).
  *
  * A "crash" is an unexpected end of a service that had reached the phase "running". An end is expected if the unit has
  * exited cleanly, or if a command or RuntimeMaxSec= has asked for it. Crashes that follow each other closely form a

@@ -4,7 +4,7 @@
  * and publishes the results. Then it sleeps, but two events cause the next look at once:
  *
  * - The "check" ends. That is the user's command that tests the service, and it runs in the background.
- * - The "gate" opens or closes (SAFETY.md V14). That is the file which lets the service start on this host. The
+ * - The "gate" opens or closes (ADD-ONS.md V14). That is the file which lets the service start on this host. The
  *   "hold unit" opens it when it gets the service's lock.
  *
  * After a call to systemd has failed, systemd->error is set, and the later calls of that look do nothing. */

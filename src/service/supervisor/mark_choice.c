@@ -30,7 +30,7 @@ static struct mark_choice apply_rules(const struct mark_memory *memory, const st
 {
         if (facts->failed_check)
                 return make_choice(MARK_UNHEALTHY, facts->failed_check);
-        /* A service that runs in part is not down, so it leaves only for a healthy host (SAFETY.md V6). */
+        /* A service that runs in part is not down, so it leaves only for a healthy host (ADD-ONS.md V6). */
         if (facts->unit_failure && facts->runs_in_part)
                 return make_choice(MARK_PART_FAILS, facts->unit_failure);
         if (facts->unit_failure)
@@ -48,7 +48,7 @@ static struct mark_choice apply_rules(const struct mark_memory *memory, const st
         if (!facts->dead_link && has_lasted(memory->link_lost_at_ms, REMEDY_DEAD_LINK_MS, facts->now_ms))
                 return make_choice(MARK_HEALTHY, "");
 
-        /* If the mark stayed, the service would move now, and begin its slow start again (SAFETY.md V26). */
+        /* If the mark stayed, the service would move now, and begin its slow start again (ADD-ONS.md V37). */
         if (facts->has_finished_slow_start)
                 return make_choice(MARK_HEALTHY, "");
         if (facts->is_running && !facts->has_restarted &&

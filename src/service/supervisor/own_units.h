@@ -5,7 +5,7 @@
 
 #include "watched.h"
 
-/* Cancels the start job of a hold unit that waits for the lock (SAFETY.md V3). The unit keeps waiting all the same. A
+/* Cancels the start job of a hold unit that waits for the lock (ADD-ONS.md V3). The unit keeps waiting all the same. A
  * job that never ends would block the boot, apt and systemctl. */
 void own_units_cancel_start(struct systemd *systemd, const struct unit *hold);
 /* Resets both units if a lost lease has left them failed. systemd would otherwise call the whole host "degraded". */

@@ -1,4 +1,4 @@
-/* relapses.h - counts how often dlock itself had to act on a service, in order to tell people (SAFETY.md O20).
+/* relapses.h - counts how often dlock itself had to act on a service, in order to tell people (ADD-ONS.md O20).
  *
  * In a "relapse", a service that has reached the phase "running" must be restarted by the supervisor, or leaves this
  * host because it is unhealthy here. The cause does not matter: it may have exited with 0, hung, or been stopped by a

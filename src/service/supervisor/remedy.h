@@ -4,7 +4,7 @@
  * the supervisor carries out. The function is pure: it reads no clock, asks nobody, and changes nothing. So a test can
  * try any course of events with it.
  *
- * The rule is to try again on this host first, and to ask for a move at the third failure (SAFETY.md V5). A move is
+ * The rule is to try again on this host first, and to ask for a move at the third failure (ADD-ONS.md V32). A move is
  * only a request, because no better host may be waiting. So the restarts go on after it. For example:
  *
  *    0 s  the service fails           wait

@@ -1,8 +1,9 @@
-/* restarts.h - decides which of systemd's automatic restarts of a unit count as failures of the service (SAFETY.md V5).
+/* restarts.h - decides which of systemd's automatic restarts of a unit count as failures of the service
+ * (ADD-ONS.md V32).
  *
  * A restart after a crash is a failure. One after an expected end is not, because many workers end after each batch or
  * deployment. But if the unit keeps ending soon after its start, or before the service's check has passed, the fifth
- * such end in a row is a failure, and so is each later one (SAFETY.md V27). */
+ * such end in a row is a failure, and so is each later one (ADD-ONS.md V27). */
 #pragma once
 
 #include "bus/systemd.h"

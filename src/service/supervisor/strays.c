@@ -35,7 +35,7 @@ static enum treatment choose_treatment(const struct unit *unit, const struct uni
                 return TREATMENT_NONE;
         case UNIT_FAILED:
                 /* A hold unit that is stopping may be keeping the lock because this unit's stop has failed, which
-                 * systemd forgets at a reload. A reset would make it release the lock (SAFETY.md V10). */
+                 * systemd forgets at a reload. A reset would make it release the lock (ADD-ONS.md V10). */
                 return hold->phase == UNIT_STOPPING ? TREATMENT_NONE : TREATMENT_RESET;
         case UNIT_STARTING:
         case UNIT_ACTIVE:

@@ -1,4 +1,4 @@
-/* strays.h - keeps the units of a service stopped on a host that must not run it (SAFETY.md V3).
+/* strays.h - keeps the units of a service stopped on a host that must not run it (ADD-ONS.md V3).
  *
  * A service may run only on the host whose "hold unit" has its lock. Each other host is a "standby". A start condition
  * normally keeps the units of the service, its "group", from starting there. A "stray" is a unit that runs all the

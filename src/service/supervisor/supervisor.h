@@ -1,4 +1,4 @@
-/* supervisor.h - starts, watches and restarts a service on the host that holds its lock (SAFETY.md V3 to V5).
+/* supervisor.h - starts, watches and restarts a service on the host that holds its lock (ADD-ONS.md V3 to V5).
  *
  * Two programs on each host share the work: the "hold unit" (dlock-hold@) and the supervisor (dlock-check@). The hold
  * unit decides where the service may run. The units of the service form its "group" (service/group.h). Each of them has

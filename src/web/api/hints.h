@@ -1,6 +1,6 @@
 /* hints.h - what dlock-web remembers of recent requests, to save questions to the cluster.
  *
- * A hint may be missing or outdated. That only costs time, because the leader decides each change (SAFETY.md Z15). */
+ * A hint may be missing or outdated. That only costs time, because the leader decides each change (ADD-ONS.md Z15). */
 #pragma once
 
 #include "web/api/holding.h"

@@ -5,7 +5,7 @@
  *     DELETE /v1/locks/NAME?token=7&result=ok                    tells how the run has ended
  *
  * These are the three steps of "dlockctl run --every", so the cluster records and watches the task as a job. The grant
- * alone uses up nothing. So no period is lost through a client that never hears of its grant (SAFETY.md L3). */
+ * alone uses up nothing. So no period is lost through a client that never hears of its grant (ADD-ONS.md L3). */
 #pragma once
 
 #include "web/api/holding.h"

@@ -1,7 +1,7 @@
 /* last_request.h - lets libmicrohttpd read a request whose client has closed the connection right after sending it.
  *
  * If a Unix socket is closed, or a TCP connection is reset, epoll reports a hangup together with the unread input.
- * libmicrohttpd then drops that input, so a release would be lost (SAFETY.md Z16). It has no option for that, and the
+ * libmicrohttpd then drops that input, so a release would be lost (ADD-ONS.md Z16). It has no option for that, and the
  * hangup can come at any moment after dlock-web has looked. So dlock-web defines epoll_wait() itself, and leaves the
  * hangup out.
  *

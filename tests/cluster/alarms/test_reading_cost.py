@@ -1,4 +1,4 @@
-"""A repeated reading of the problems costs no more with a busy log (SAFETY.md O30)."""
+"""A repeated reading of the problems costs no more with a busy log (ADD-ONS.md O37)."""
 
 from commands import tool
 from masses import acquire_many, add_services, searched_bytes

@@ -1,4 +1,4 @@
-"""A command that prints little gets little from its node, however many entries or locks there are (SAFETY.md O31)."""
+"""A command that prints little gets little from its node, however many entries or locks there are (ADD-ONS.md O38)."""
 import contextlib
 import json
 import select

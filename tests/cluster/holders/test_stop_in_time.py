@@ -1,4 +1,4 @@
-"""What a holder must not assume about its machine: see SAFETY.md. system/vm.py shows the same on a virtual machine."""
+"""What a holder must not assume about its machine: see ADD-ONS.md. system/vm.py shows the same on a virtual machine."""
 import contextlib
 import json
 import os
@@ -126,7 +126,7 @@ def test_a_run_that_cannot_open_files_kills_all_that_its_command_has_started():
             assert job.finish()[0] == LOST
 
 
-# --- a slow bus (V8, V21) ---
+# --- a slow bus (V8, V21, V35) ---
 
 
 @needs_root

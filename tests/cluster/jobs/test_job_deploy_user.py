@@ -1,4 +1,4 @@
-"""The author of a table cannot reach root or other tables (SAFETY.md L28)."""
+"""The author of a table cannot reach root or other tables (ADD-ONS.md L28, L59)."""
 import fcntl
 import signal
 import string

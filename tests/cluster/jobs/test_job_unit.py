@@ -1,4 +1,4 @@
-"""The exit status of the unit of a job tells a failed start from each status of its command (O6)."""
+"""The exit status of the unit of a job tells a failed start from each status of its command (O34)."""
 import subprocess
 
 from commands import tool

@@ -1,4 +1,4 @@
-"""An administrator's variables reach the job for which they were written, or that job does not run (L29, L39).
+"""An administrator's variables reach the job for which they were written, or that job does not run (L29, L39, L60).
 
 tests/system/job/test_variables.py has the real systemd.
 """

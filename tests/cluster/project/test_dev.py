@@ -98,7 +98,7 @@ def test_the_database_of_a_real_cluster_is_refused_whatever_its_node_is_called()
 
 @needs_root
 def test_the_end_of_a_relay_frees_no_lock_of_a_client_with_the_same_pid() -> None:
-    """SAFETY.md Y4. Each container counts its pids from 1."""
+    """ADD-ONS.md Y4. Each container counts its pids from 1."""
     program = "import dlock, os, signal, sys; dlock.lock(sys.argv[1], ttl=600).acquire(); dlock.check('x'); print(os.getpid()); signal.pause()"
     hold = sys.executable, "-Buc", program
     with Programmer() as ann:

@@ -91,7 +91,7 @@ def test_three_ports_serve_another_host_and_the_volume_keeps_their_locks() -> No
 
 @needs_root
 def test_a_token_from_before_a_new_volume_neither_renews_nor_releases_a_new_hold() -> None:
-    """SAFETY.md A7. A client of HTTP names its hold only by the token."""
+    """SAFETY.md A9. A client of HTTP names its hold only by the token."""
     with Container() as container:
         request = "PUT", "/v1/locks/web", "--json", '{"ttl_ms": 600000}'
         script = container.up()
@@ -126,7 +126,7 @@ def test_a_foreign_host_or_origin_gets_403_and_the_named_variable_allows_a_host(
 
 @needs_root
 def test_no_variable_or_mount_opens_a_real_cluster() -> None:
-    """SAFETY.md Z13. Links stand for mounts."""
+    """ADD-ONS.md Z13. Links stand for mounts."""
     with Cluster(followers=0) as cluster, Container() as container:
         real = cluster.leader
         cluster.directory.chmod(0o755)

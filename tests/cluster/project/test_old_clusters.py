@@ -1,4 +1,4 @@
-"""Real nodes of releases before 1.11.0 meet this tree. It links with none of them, and goes on from all that they have stored (SAFETY.md M11)."""
+"""Real nodes of releases before 1.11.0 meet this tree. It links with none of them, and goes on from all that they have stored (SAFETY.md M11, M21)."""
 import contextlib
 import json
 import socket

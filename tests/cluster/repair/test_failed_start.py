@@ -1,4 +1,4 @@
-"""A node that cannot start names the real cause, and leaves a sound database alone (P15)."""
+"""A node that cannot start names the real cause, and leaves a sound database alone (P15, P18)."""
 import itertools
 import os
 import re

@@ -1,4 +1,4 @@
-"""Two voters are recovered at once (B7), and the files with which a rescue ends the old nodes (B5, B6)."""
+"""Two voters are recovered at once (B7), and the files with which a rescue ends the old nodes (B9, B6)."""
 import json
 import os
 import re

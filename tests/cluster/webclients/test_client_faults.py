@@ -334,7 +334,7 @@ BUGS = {
         GO: ("dialer := newDialer()", "dialer := &net.Dialer{KeepAlive: -1}"),
         JAVA: ("hastenProbes(channel);", ""),
         NODE: ("KEEP_ALIVE_MS = 5000", "KEEP_ALIVE_MS = 500000")}),
-    "Z28: Retry-After is ignored": (test_a_waiter_pauses_as_long_as_dlock_web_asks, {
+    "Z34: Retry-After is ignored": (test_a_waiter_pauses_as_long_as_dlock_web_asks, {
         GO: ("time.Duration(seconds) * time.Second", "time.Duration(seconds)"),
         JAVA: ("1000 * Long.parseLong(retryAfter)", "1"),
         NODE: ("1000 * Number(response", "Number(response")}),

@@ -172,11 +172,11 @@ BUGS = {
         GO: ("explain(ErrSkipped,", "explain(ErrHeld,"),
         JAVA: ("new SkippedException(", "new HeldException("),
         NODE: ("new SkippedError(", "new HeldError(")}),
-    "Z24: a failure is recorded as a success": (test_a_task_that_fails_is_a_problem, {
+    "Z33: a failure is recorded as a success": (test_a_task_that_fails_is_a_problem, {
         GO: ("result := runFailed", "result := runOK"),
         JAVA: ("= Result.FAILED;", "= Result.OK;"),
         NODE: (": 'failed');", ": 'ok');")}),
-    "Z24: work that has not begun uses up its period": (test_a_task_that_is_cancelled_before_its_work_leaves_its_period_to_another_replica, {
+    "Z33: work that has not begun uses up its period": (test_a_task_that_is_cancelled_before_its_work_leaves_its_period_to_another_replica, {
         GO: ("held.finish(runUnused)", "held.finish(runStopped)"),
         JAVA: ("= Result.UNUSED;", "= Result.STOPPED;"),
         NODE: ("finish('unused')", "finish('stopped')")}),

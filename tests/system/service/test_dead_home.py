@@ -1,4 +1,4 @@
-"""While /home is on a dead file server, services still move, jobs run, and alarms are sent (SAFETY.md M19)."""
+"""While /home is on a dead file server, services still move, jobs run, and alarms are sent (ADD-ONS.md M19)."""
 import layer
 from dead_home import kill_file_server
 from disk_hosts import APP, app_on, move

@@ -1,4 +1,4 @@
-"""The guard ends the processes that keep the disk of a stopped service busy, and no others (V19)."""
+"""The guard ends the processes that keep the disk of a stopped service busy, and no others (V19, V34)."""
 import contextlib
 import subprocess
 import time

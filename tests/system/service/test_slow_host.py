@@ -1,4 +1,4 @@
-"""A holder with a slow bus (V8, V21), and with processes that hang on a disk (V22)."""
+"""A holder with a slow bus (V8, V35), and with processes that hang on a disk (V22)."""
 import contextlib
 import os
 import signal

@@ -1,4 +1,4 @@
-/* A handle whose node of "dlockd --dev" is replaced by an empty one (SAFETY.md A7). */
+/* A handle whose node of "dlockd --dev" is replaced by an empty one (SAFETY.md A7, A9). */
 #include "format/dev_cluster.h"
 #include "libdlock/internal.h"
 #include "unit/hold_kit.h"

@@ -1,4 +1,4 @@
-/* A told problem hides no worse one of the same subject (SAFETY.md N7). service/test_outages.c has more services. */
+/* A told problem hides no worse one of the same subject (ADD-ONS.md N7). service/test_outages.c has more services. */
 #include <string.h>
 
 #include "base/alloc.h"

@@ -1,4 +1,4 @@
-/* The times that SAFETY.md derives in "A service runs on one host". */
+/* The times that ADD-ONS.md derives in "A service runs on one host". */
 #include <sys/wait.h>
 
 #include "base/os/clock.h"

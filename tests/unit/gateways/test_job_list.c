@@ -1,4 +1,4 @@
-/* report/job_list: it outlines jobs as jobs_next judges them, without parsing their runs (SAFETY.md O32). */
+/* report/job_list: it outlines jobs as jobs_next judges them, without parsing their runs (ADD-ONS.md O32). */
 #include <string.h>
 
 #include "base/cleanup.h"

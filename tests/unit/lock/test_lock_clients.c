@@ -1,4 +1,5 @@
-/* lock/apply: to whom a client id belongs (F9), and what the tables agree on before they compare their sums (U3). */
+/* lock/apply: to whom a client id belongs (F9, F13), and what the tables agree on before they compare their sums
+ * (U3). */
 #include <check.h>
 #include <stdio.h>
 

@@ -1,4 +1,4 @@
-/* lock/notable: the pages have each hold that top shows, and few others (SAFETY.md O31). */
+/* lock/notable: the pages have each hold that top shows, and few others (ADD-ONS.md O31, O38). */
 #include <check.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,5 @@
-/* lock/service_holds: the index has each hold of a service while it lasts, and no ordinary one (SAFETY.md O31). */
+/* lock/service_holds: the index has each hold of a service while it lasts, and no ordinary one (ADD-ONS.md O31,
+ * O38). */
 #include <check.h>
 #include <string.h>
 

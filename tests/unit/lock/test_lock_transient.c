@@ -1,4 +1,4 @@
-/* F12: the table forgets the id of an HTTP holder as soon as it holds nothing. */
+/* F12, F14: the table forgets the id of an HTTP holder as soon as it holds nothing. */
 #include "base/cleanup.h"
 #include "base/level.h"
 #include "lock/record.h"

@@ -433,7 +433,7 @@ TEST(usage_names_the_nearest_user_but_never_root_and_counts_no_expired_results)
         ck_assert(!lock_usage_find_highest(table, LOCK_LIMIT_RESULTS, UINT32_MAX, &usage));
 }
 
-/* SAFETY.md N7 */
+/* ADD-ONS.md N7 */
 TEST(a_user_at_its_limit_does_not_hide_that_the_cluster_is_near_its_own)
 {
         struct lock_usage usage;

@@ -1,4 +1,4 @@
-/* To which healthy standby an unhealthy holder gives a service that is still starting (SAFETY.md V26). */
+/* To which healthy standby an unhealthy holder gives a service that is still starting (ADD-ONS.md V37). */
 #include "base/cleanup.h"
 #include "dlockctl/hold/move_rules.h"
 #include "unit/suite.h"

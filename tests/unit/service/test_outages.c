@@ -1,4 +1,4 @@
-/* SAFETY.md O16 to O18, O20, O21, N7, V26 and V27: the mails and moves of a service, for a whole range of run times,
+/* ADD-ONS.md O16 to O18, O20, O21, N7, V26 and V27: the mails and moves of a service, for a whole range of run times,
  * pauses, stops, ends, checks, slow starts and hosts, also with an open warning and an operator's stop. The alarm looks
  * far more often than the real one, so a problem that flickers shows as a second mail.
  *

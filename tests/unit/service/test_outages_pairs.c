@@ -1,4 +1,4 @@
-/* SAFETY.md N7, for all pairs of faults of a service, of a job and of a host: is the second told while the first is
+/* ADD-ONS.md N7, for all pairs of faults of a service, of a job and of a host: is the second told while the first is
  * open?
  *
  * Five alarms watch each story. Each looks every five minutes, but in another minute. A pair is "silent" if one of them

@@ -1,5 +1,5 @@
-/* Signals to the processes of a cgroup (V22). A directory stands in for the cgroup. Its list does not shrink when a
- * process is killed, just as if that process hung on a disk. */
+/* Signals to the processes of a cgroup (V22, V36). A directory stands in for the cgroup. Its list does not shrink when
+ * a process is killed, just as if that process hung on a disk. */
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>

@@ -1,4 +1,4 @@
-/* Whether the supervisor waits, restarts a service, or asks for a move (SAFETY.md V5). */
+/* Whether the supervisor waits, restarts a service, or asks for a move (ADD-ONS.md V5, V32). */
 #include "service/supervisor/remedy.h"
 #include "unit/suite.h"
 

@@ -1,4 +1,4 @@
-/* Tests how dlock reads a disk (V15), and whom it takes for its user (V19). Booted hosts have real devices. */
+/* Tests how dlock reads a disk (V15), and whom it takes for its user (V19, V34). Booted hosts have real devices. */
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/mman.h>

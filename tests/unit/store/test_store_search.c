@@ -1,4 +1,4 @@
-/* The store: a search of the log for a lock or a time finds its entries, and skips the others (SAFETY.md O30, O31). */
+/* The store: a search of the log for a lock or a time finds its entries, and skips the others (ADD-ONS.md O30, O31). */
 #include <sqlite3.h>
 #include <stdatomic.h>
 #include <stdio.h>

@@ -130,7 +130,7 @@ static int compare_jobs(const void *one, const void *other)
         return strverscmp(a->name, b->name);
 }
 
-/* The export lacks them, and must not give another host the job alone (SAFETY.md L39). */
+/* The export lacks them, and must not give another host the job alone (ADD-ONS.md L39). */
 static bool has_variables_of_admin(const struct job_setup *job)
 {
         const char *path = variables_admin_path(job->name);

@@ -1,7 +1,7 @@
 /* names.h - suggests a name for each job in a crontab, because "dlockctl job apply" needs one.
  *
  * The cluster knows a job's history, its pause and its last due time by its name. People edit a crontab and convert it
- * again, so an inserted line must never pass a name to other work (SAFETY.md L23).
+ * again, so an inserted line must never pass a name to other work (ADD-ONS.md L23).
  *
  * Each job has candidates that depend only on the job itself. It gets the first one that no other job has:
  *

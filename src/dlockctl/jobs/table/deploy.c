@@ -1,4 +1,4 @@
-/* deploy.c - changes the jobs of a named table in the cluster, in three steps (SAFETY.md L26).
+/* deploy.c - changes the jobs of a named table in the cluster, in three steps (ADD-ONS.md L26, L58).
  *
  *   1. It deletes the jobs that the file lacks. From then on, no host begins a run of them.
  *   2. If a job comes, it waits for their last runs, because that job may be the same work under a new name.

@@ -15,7 +15,7 @@ struct handover {
 
 /* True if the job is deleted, and does not simply come back. So its work may go on under another name. */
 bool former_job_may_be_renamed(const struct handover *handover, const struct table_record *record);
-/* Returns the id of the pause that a job must take over from its former name, or 0 (SAFETY.md L25). */
+/* Returns the id of the pause that a job must take over from its former name, or 0 (ADD-ONS.md L25). */
 uint64_t former_job_find_pause(const struct handover *handover, const struct apply_step *coming);
 /* Returns the time up to which the coming jobs count all due times as done. That is now, or a little later. */
 uint64_t former_jobs_find_end_ms(const struct handover *handover);

@@ -2,8 +2,8 @@
  *
  * The units of jobs outlive a cluster. The one after a test cluster has no jobs at all, and a restored or recovered one
  * may have older commands, and lack the last runs. A timer fires in every hour, and its start runs a job whose last due
- * time has no recorded run. So without this module, a job for 02:30 would run again at 09:30 (SAFETY.md L35). And a job
- * of a table waits for a deploy, which nobody would learn until its timer fires (SAFETY.md L32).
+ * time has no recorded run. So without this module, a job for 02:30 would run again at 09:30 (ADD-ONS.md L35). And a
+ * job of a table waits for a deploy, which nobody would learn until its timer fires (ADD-ONS.md L32).
  *
  * No job runs because of these functions. A failure does not end dlockctl. */
 #pragma once

@@ -1,4 +1,4 @@
-/* plain_jobs.h - keeps a job that moves into a named table from running under both names (SAFETY.md L27).
+/* plain_jobs.h - keeps a job that moves into a named table from running under both names (ADD-ONS.md L27).
  *
  * A plain job comes from "job add", a plain file or a crontab. A deploy has no right to change it. So a person must
  * pause or remove it before the table can take over its work. */

@@ -1,4 +1,4 @@
-/* sudo.h - lets an ordinary user deploy a table through sudo, without the other rights of root (SAFETY.md L28).
+/* sudo.h - lets an ordinary user deploy a table through sudo, without the other rights of root (ADD-ONS.md L59).
  *
  *   shop ALL=(root) NOPASSWD: /usr/bin/dlockctl job apply --table shop --user shop --remove -
  *

@@ -1,4 +1,4 @@
-/* table_lock.h - lets only one "job apply" at a time change a named table (SAFETY.md L26).
+/* table_lock.h - lets only one "job apply" at a time change a named table (ADD-ONS.md L26).
  *
  * A file lock guards the units of this host, and a lease guards the jobs in the cluster. Both end with the process.
  * Each table has its own, so a command that hangs delays no other table. A wait that outlasts --max-wait ends dlockctl.

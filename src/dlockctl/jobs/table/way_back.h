@@ -1,4 +1,4 @@
-/* way_back.h - keeps work that has moved into a named table from also running as a plain job (SAFETY.md L31).
+/* way_back.h - keeps work that has moved into a named table from also running as a plain job (ADD-ONS.md L31).
  *
  * That would happen after a rollback to the plain file, after the old "job add", or after "job resume" for the name
  * that was left behind. The way out of a table mirrors the way in (plain_jobs.h): a person first pauses the old job.
