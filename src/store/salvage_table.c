@@ -9,7 +9,7 @@
 
 #define SQL_BYTES 128
 /* Strips the details from an extended result code of SQLite. */
-#define PRIMARY_CODE(rc) ((rc)&0xff)
+#define PRIMARY_CODE(rc) ((rc) & 0xff)
 
 void table_copy_done(struct table_copy *copy)
 {

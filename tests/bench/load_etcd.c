@@ -193,11 +193,9 @@ void client_flush_all(void)
                         send_frames(&connections[i]);
 }
 
-#define HEADER(name, value)                                                                               \
-        {                                                                                                 \
-                (uint8_t *)(uintptr_t)(name), (uint8_t *)(uintptr_t)(value), strlen(name), strlen(value), \
-                        NGHTTP2_NV_FLAG_NONE                                                              \
-        }
+#define HEADER(name, value)                                                                         \
+        { (uint8_t *)(uintptr_t)(name), (uint8_t *)(uintptr_t)(value), strlen(name), strlen(value), \
+          NGHTTP2_NV_FLAG_NONE }
 
 /* Queues the request for send_frames(). */
 static void call(struct client *client, const char *method, unsigned proof)

@@ -12,20 +12,14 @@
 #include "unit/suite.h"
 
 /* A lock name, a client id or a principal. */
-#define TEXT(literal)                                        \
-        {                                                    \
-                .size = sizeof(literal) - 1, .text = literal \
-        }
+#define TEXT(literal) { .size = sizeof(literal) - 1, .text = literal }
 /* An id, a digest or a voucher, by its first bytes. */
 #define BYTES(...)                       \
         {                                \
                 .bytes = { __VA_ARGS__ } \
         }
 /* Two further locks. They sort after all names of the samples. */
-#define FURTHER                                                           \
-        {                                                                 \
-                .data = (const uint8_t *)"\1y\2zz", .size = 5, .count = 2 \
-        }
+#define FURTHER { .data = (const uint8_t *)"\1y\2zz", .size = 5, .count = 2 }
 #define DUE_TIMES .before_wall_ms = 41000, .due_wall_ms = 42000, .now_wall_ms = 43000, .next_wall_ms = 44000
 
 /* The path is relative to the top of the tree. */

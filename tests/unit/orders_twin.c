@@ -13,7 +13,7 @@ static struct row {
         uint64_t number;
         size_t size;
         uint8_t body[1024];
-} * rows[2];
+} *rows[2];
 static size_t row_count[2], row_capacity[2];
 static struct lock_table *twin;
 

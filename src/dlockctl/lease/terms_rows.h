@@ -3,10 +3,8 @@
  * Each TERM_ macro is the beginning of a row, to which the command adds its help: OPTION(TERM_TTL, .help = "..."). */
 #pragma once
 
-#define TERM(option, type, member, ...)                                                       \
-        {                                                                                     \
-                .name = (option), .kind = (type), VALUE_IN(struct terms, member), __VA_ARGS__ \
-        }
+#define TERM(option, type, member, ...) \
+        { .name = (option), .kind = (type), VALUE_IN(struct terms, member), __VA_ARGS__ }
 #define TTL_RANGE .min = DLOCK_TTL_MIN, .max = DLOCK_TTL_MAX, .expected = "a duration from 1s to 24h"
 #define PERIOD_RANGE(example) \
         .min = DLOCK_PERIOD_MIN, .max = DLOCK_PERIOD_MAX, .expected = "a duration from 1s to 366d, such as " example

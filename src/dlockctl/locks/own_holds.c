@@ -136,7 +136,7 @@ static const char *make_prefix(void)
 
         (void)file_read("/proc/sys/kernel/random/boot_id", boot, sizeof(boot) - 1);
         (void)stat("/proc/self/ns/pid", &namespace);
-        return phrase("%s.%ju.", boot, (uintmax_t) namespace.st_ino);
+        return phrase("%s.%ju.", boot, (uintmax_t)namespace.st_ino);
 }
 
 static const char *make_path(const char *directory, const struct tree_process *process)

@@ -17,7 +17,7 @@ struct fair_item {
 
 /* Like container_of: returns a pointer to the struct that contains the item. The parameter "type" is the type of that
  * struct, and the parameter "member" is the name of its struct fair_item. */
-#define FAIR_OWNER(item, type, member) ((type *)(void *)((char *)(item)-offsetof(type, member)))
+#define FAIR_OWNER(item, type, member) ((type *)(void *)((char *)(item) - offsetof(type, member)))
 
 /* The lanes that have items. Initialize it with TAILQ_INIT. */
 TAILQ_HEAD(fair_queue, fair_lane);

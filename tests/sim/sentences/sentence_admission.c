@@ -83,11 +83,10 @@ static bool is_not_linked(struct sim *sim, const struct words *words)
 
 static bool is_refused(struct sim *sim, const struct words *words)
 {
-        static const char *const reasons[] = {
-                [JOIN_NO_INVITE] = "uninvited", [JOIN_UNKNOWN_CODE] = "unknown", [JOIN_USED] = "used",
-                [JOIN_EXPIRED] = "expired",     [JOIN_REVOKED] = "revoked",      [JOIN_COPY] = "copy",
-                [JOIN_BARRED] = "barred",       [JOIN_NAME_TAKEN] = "taken"
-        };
+        static const char *const reasons[] = { [JOIN_NO_INVITE] = "uninvited", [JOIN_UNKNOWN_CODE] = "unknown",
+                                               [JOIN_USED] = "used",           [JOIN_EXPIRED] = "expired",
+                                               [JOIN_REVOKED] = "revoked",     [JOIN_COPY] = "copy",
+                                               [JOIN_BARRED] = "barred",       [JOIN_NAME_TAKEN] = "taken" };
         enum join_outcome told = words->n->told_at_join;
 
         if (told == JOIN_WELCOME)

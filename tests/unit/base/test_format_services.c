@@ -92,9 +92,9 @@ TEST(a_record_may_lack_the_session_but_nothing_else)
 
 TEST(the_second_line_of_a_mark_has_its_kind)
 {
-        static const char *const texts[] = {
-                [MARK_KIND_PLAIN] = "down\n", [MARK_KIND_PART] = "down\npart\n", [MARK_KIND_DOWN] = "down\ndown\n"
-        };
+        static const char *const texts[] = { [MARK_KIND_PLAIN] = "down\n",
+                                             [MARK_KIND_PART] = "down\npart\n",
+                                             [MARK_KIND_DOWN] = "down\ndown\n" };
         char text[MARK_BYTES];
 
         for (enum mark_kind kind = 0; kind < ARRAY_SIZE(texts); kind++) {

@@ -4,14 +4,8 @@
 #include "unit/cli_kit.h"
 
 /* Until the end of the command nothing more becomes of the locks. */
-#define QUIET                    \
-        {                        \
-                .to = WIRE_WATCH \
-        }
-#define SIGNAL(number, ms)                                         \
-        {                                                          \
-                .to = WIRE_HELLO, .signal = number, .after_ms = ms \
-        }
+#define QUIET { .to = WIRE_WATCH }
+#define SIGNAL(number, ms) { .to = WIRE_HELLO, .signal = number, .after_ms = ms }
 
 /* From now on standard output is a pipe. Returns the end of the reader. */
 static int write_to_pipe(void)
