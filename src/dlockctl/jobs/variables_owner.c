@@ -118,19 +118,6 @@ static bool crosses_table(const struct job_setup *installed, const struct job_se
         return apply_is_same_work(plain, of_table);
 }
 
-/* Returns "backup" for shop::backup, and for the plain job "backup". */
-static const char *get_short_name(const struct job_setup *job)
-{
-        return job->table ? job->name + strlen(job->table) + strlen(JOB_TABLE_MARK) : job->name;
-}
-
-static bool changes_table(const struct job_setup *installed, const struct job_setup *wanted)
-{
-        if (!installed->table || !wanted->table)
-                return false;
-        return strcmp(get_short_name(installed), get_short_name(wanted)) == 0 && apply_is_same_work(installed, wanted);
-}
-
 /* This saves the reading of most services. */
 static bool has_own_files(const char *service_path)
 {
@@ -154,9 +141,8 @@ static bool check_installed_job(const char *path, const struct apply_steps *adde
         for (size_t i = 0; i < added->count; i++) {
                 const struct job_setup *wanted = &added->all[i].setup;
                 const bool is_renamed = goes && apply_is_same_work(&installed, wanted);
-                const bool moves = crosses_table(&installed, wanted) || changes_table(&installed, wanted);
 
-                if ((is_renamed || moves) && !check_copies(installed.name, wanted->name))
+                if ((is_renamed || crosses_table(&installed, wanted)) && !check_copies(installed.name, wanted->name))
                         is_safe = false;
         }
         return is_safe;
@@ -169,10 +155,10 @@ static bool check_removed_job(const char *old_name, const char *new_name)
 }
 
 /* Finds the tables that have left a file for a job of this name, such as /etc/default/dlock-job-shop::backup. */
-static bool check_former_tables(const char *short_name, const char *new_name)
+static bool check_former_tables(const char *plain_name)
 {
         const size_t prefix_length = strlen(VARIABLES_OF_JOBS "/" JOB_UNIT_PREFIX);
-        const char *ending = variables_admin_path(short_name) + prefix_length;
+        const char *ending = variables_admin_path(plain_name) + prefix_length;
         _cleanup_(globfree) glob_t found = { 0 };
         bool is_safe = true;
 
@@ -180,21 +166,25 @@ static bool check_former_tables(const char *short_name, const char *new_name)
         for (size_t i = 0; i < found.gl_pathc; i++) {
                 const char *table = found.gl_pathv[i] + prefix_length;
                 const char *old_name =
-                        phrase("%.*s" JOB_TABLE_MARK "%s", (int)job_table_measure(table), table, short_name);
+                        phrase("%.*s" JOB_TABLE_MARK "%s", (int)job_table_measure(table), table, plain_name);
 
-                if (!check_removed_job(old_name, new_name))
+                if (!check_removed_job(old_name, plain_name))
                         is_safe = false;
         }
         return is_safe;
 }
 
+/* A job never takes over from that of another table, which is another application or stage: staging::backup must not
+ * get the secrets of shop::backup. */
 static bool check_removed_namesakes(const struct job_setup *wanted)
 {
         PHRASE_SCOPE;
 
-        if (wanted->table && !check_removed_job(get_short_name(wanted), wanted->name))
-                return false;
-        return check_former_tables(get_short_name(wanted), wanted->name);
+        if (!wanted->table)
+                return check_former_tables(wanted->name);
+
+        const char *plain_name = wanted->name + strlen(wanted->table) + strlen(JOB_TABLE_MARK);
+        return check_removed_job(plain_name, wanted->name);
 }
 
 static bool check_added_jobs(const struct apply_steps *added, const struct apply_steps *removed)

@@ -140,9 +140,21 @@ def test_a_renamed_job_takes_its_variables_and_drop_ins_along() -> None:
             follow_refusal(host, deploy(host, renamed, table=table))
             deployed(host, renamed, table=table)
             assert (files / f"{prefix}{new}").is_symlink() and (host.units / f"{prefix}{new}.service.d/nice.conf").exists()
-        follow_refusal(host, deploy(host, "tidy: @hourly root echo tidy", table="web"))
-        deployed(host, "tidy: @hourly root echo tidy", table="web")
         assert "applies only to the name shop::tidy" in deployed(host, "other: @hourly root echo other")
+
+
+@needs_root
+def test_a_table_is_never_told_to_copy_the_variables_of_another() -> None:
+    with Days() as days:
+        host = Host(days)
+        files = give_files(host)
+        line = f"backup: {NIGHTLY} root echo ran"
+        deployed(host, line, table="production")
+        (files / "dlock-job-production::backup").write_text(CLEAN)
+        assert "staging::backup: added" in deployed(host, line, table="staging")
+        # The file outlives its job.
+        deployed(host, "", table="production")
+        assert "review::backup: added" in deployed(host, line, table="review")
 
 
 @needs_root
