@@ -4,6 +4,8 @@
  * (command_file.h). All releases have written that one line alike, and no other line changes. So edits stay, and so
  * does the hash of the command. It needs no cluster, and a repeat completes an interrupted conversion.
  *
+ * It also names each line of variables with which a job does not run.
+ *
  * The caller reloads systemd before, and again afterwards. */
 #include <string.h>
 
@@ -14,6 +16,7 @@
 #include "unit_file.h"
 #include "unit_text.h"
 #include "units.h"
+#include "variables.h"
 #include "variables_copy.h"
 #include "variables_owner.h"
 
@@ -95,7 +98,7 @@ static bool upgrade_job(const char *path)
         }
 
         const char *obstacle = setup.has_command_file ? NULL : move_command(path, &setup);
-        const char *fault = variables_copy_predict_fault(setup.name);
+        const char *faults = variables_copy_predict_faults(setup.name);
         const char *sharing = variables_owner_judge_name(setup.name);
 
         if (obstacle)
@@ -103,11 +106,12 @@ static bool upgrade_job(const char *path)
                         "warning: every user can still read the command of %s, because %s. Undo that, and repeat "
                         "its job add or job apply",
                         setup.name, obstacle);
-        if (fault)
-                tool_warn("warning: %s does not run on this host until you correct this: %s", setup.name, fault);
+        for (const char *line = faults; *line != '\0'; line = strchr(line, '\n') + 1)
+                tool_warn("warning: %s does not run on this host until you correct this: %.*s", setup.name,
+                          (int)strcspn(line, "\n"), line);
         if (sharing)
                 tool_warn("warning: %s", sharing);
-        return !obstacle && !fault && !sharing;
+        return !obstacle && faults[0] == '\0' && !sharing;
 }
 
 void job_upgrade(_unused_ struct tool *tool, _unused_ char **operands)
@@ -117,6 +121,7 @@ void job_upgrade(_unused_ struct tool *tool, _unused_ char **operands)
 
         if (!services)
                 tool_exit(EXIT_USAGE);
+        variables_warn(VARIABLES_OF_HOST);
         for (size_t i = 0; services[i]; i++)
                 if (!upgrade_job(services[i]))
                         is_complete = false;

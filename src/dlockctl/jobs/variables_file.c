@@ -16,7 +16,6 @@
 
 #define BLANKS " \t"
 #define LINE_ENDS "\r\n"
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 /* By default, the kernel passes a program no more than this. */
 #define FILE_BYTES_MAX (2 * 1024 * 1024)
 
@@ -32,7 +31,7 @@ static void replace_crlf(char *text)
         *end = '\0';
 }
 
-int variables_file_load(const char *path, enum variables_file_kind kind, struct variables_file *ret_file)
+int variables_file_load(const char *path, struct variables_file *ret_file)
 {
         _cleanup_free_ char *text = NULL;
         struct stat status;
@@ -50,7 +49,7 @@ int variables_file_load(const char *path, enum variables_file_kind kind, struct 
                 return r;
 
         replace_crlf(text);
-        *ret_file = (struct variables_file){ .kind = kind, .rest = phrase("%s", text), .line_number = 1 };
+        *ret_file = (struct variables_file){ .rest = phrase("%s", text), .line_number = 1 };
         return 0;
 }
 
@@ -73,6 +72,15 @@ bool variables_file_is_utf8(const char *text)
                 if (uc_is_property_not_a_character(letter))
                         return false;
         return letter == 0; /* otherwise the loop has stopped at an invalid byte */
+}
+
+const char *variables_file_judge_variable(const char *name, const char *value)
+{
+        if (TEXT_IS_ONE_OF(name, JOB_UNIT_COMMAND, JOB_UNIT_ESCAPED_COMMAND))
+                return "dlock needs this variable for itself; expected another name";
+        if (!variables_file_is_utf8(value))
+                return "the value is not UTF-8";
+        return nullptr;
 }
 
 /* --- pieces of a line --- */
@@ -185,14 +193,12 @@ static bool hides_statement(const char *bare)
 }
 
 /* Returns the fault, or NULL. */
-static const char *judge_value(const struct variables_file *file, const struct value *value, bool has_export)
+static const char *judge_value(const struct value *value, bool has_export)
 {
         const char *text = copy_trimmed(value->begin, value->comment);
         const bool is_all_quoted = value->begin < value->bare && value->bare == value->comment;
-        const bool allows_comment = is_all_quoted || has_export || file->kind == VARIABLES_FILE_OF_HOST;
+        const bool allows_comment = is_all_quoted || has_export;
 
-        if (!variables_file_is_utf8(text))
-                return "the value is not UTF-8";
         if (value->comment < value->end && !allows_comment)
                 return "# may begin a comment; expected the value in single quotes";
         if (hides_statement(copy_trimmed(value->bare, value->comment)))
@@ -222,24 +228,24 @@ static struct assignment read_assignment(struct variables_file *file, const char
                 return (struct assignment){ .line_number = line_number, .fault = "a quote is not closed" };
         advance(file, value.end);
 
-        const char *fault = judge_value(file, &value, has_export);
-        if (TEXT_IS_ONE_OF(name, JOB_UNIT_COMMAND, JOB_UNIT_ESCAPED_COMMAND))
-                fault = "dlock needs this variable for itself; expected another name";
+        const char *text_of_value = copy_trimmed(value.begin, value.comment);
+        const char *fault = variables_file_judge_variable(name, text_of_value) ?: judge_value(&value, has_export);
+
         if (fault)
                 return (struct assignment){ .line_number = line_number, .fault = fault };
 
         return (struct assignment){
                 .line_number = line_number,
                 .name = name,
-                .value = copy_trimmed(value.begin, value.comment),
+                .value = text_of_value,
                 .clean_text = phrase("%s=%.*s", name, (int)(value.comment - value.begin), value.begin),
         };
 }
 
 /* Lines such as "export A" and "set -a" are harmless in a file that a shell reads too. */
-static bool is_harmless(const struct variables_file *file, const char *line)
+static bool is_harmless(const char *line)
 {
-        if (line[0] == '\0' || is_one_of(line[0], "#;") || file->kind == VARIABLES_FILE_OF_HOST)
+        if (line[0] == '\0' || is_one_of(line[0], "#;"))
                 return true;
         return !strchr(line, '=') && (skip_word(line, "export") || skip_word(line, "set"));
 }
@@ -251,7 +257,7 @@ bool variables_file_next(struct variables_file *file, struct assignment *ret_ass
                 if (*file->rest == '\0')
                         return false;
 
-                const char *begin = skip_blanks(text_after(file->rest, BYTE_ORDER_MARK) ?: file->rest);
+                const char *begin = skip_blanks(text_after(file->rest, VARIABLES_FILE_BYTE_ORDER_MARK) ?: file->rest);
                 const char *end = begin + strcspn(begin, LINE_ENDS);
                 const char *after_export = skip_word(begin, "export");
                 const char *name_begin = after_export ?: begin;
@@ -265,7 +271,7 @@ bool variables_file_next(struct variables_file *file, struct assignment *ret_ass
                 }
 
                 advance(file, end);
-                if (!is_harmless(file, copy_trimmed(begin, end))) {
+                if (!is_harmless(copy_trimmed(begin, end))) {
                         *ret_assignment = (struct assignment){
                                 .line_number = file->line_number,
                                 .fault = "expected NAME=VALUE, with letters, digits and _ in the name",

@@ -1,4 +1,4 @@
-/* variables_file.h - reads a file in which an administrator sets variables, such as /etc/default/dlock-job-backup.
+/* variables_file.h - reads the file with the variables of one job, such as /etc/default/dlock-job-backup.
  *
  * The syntax is that of EnvironmentFile= in systemd.exec(5). systemd skips what it does not understand, and so would
  * start a job without some of its variables. This reader skips nothing that may have been meant as a variable:
@@ -12,15 +12,9 @@
 
 #include <stdbool.h>
 
-enum variables_file_kind {
-        VARIABLES_FILE_OF_JOB,
-        /* Such as /etc/environment. Logins and cron read it too. They skip a line that sets no variable, and allow a
-         * comment after a value. */
-        VARIABLES_FILE_OF_HOST,
-};
+#define VARIABLES_FILE_BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 struct variables_file {
-        enum variables_file_kind kind;
         const char *rest;     /* the text that has not been read */
         unsigned line_number; /* of its first line */
 };
@@ -34,12 +28,14 @@ struct assignment {
 };
 
 /* Returns 0 or -errno. A text with a null byte gives -EBADMSG. The result needs no cleanup. */
-int variables_file_load(const char *path, enum variables_file_kind kind, struct variables_file *ret_file);
+int variables_file_load(const char *path, struct variables_file *ret_file);
 /* Returns the number of the line that has caused -EBADMSG. */
 unsigned variables_file_find_null_byte(const char *path);
 /* Reads the next assignment, or the next line with a fault. Returns false at the end of the file. */
 bool variables_file_next(struct variables_file *file, struct assignment *ret_assignment);
 
+/* Returns why systemd cannot give a job this variable, or nullptr. */
+const char *variables_file_judge_variable(const char *name, const char *value);
 /* Returns true if systemd takes this text for UTF-8. It refuses noncharacters, such as U+FFFE. */
 bool variables_file_is_utf8(const char *text);
 /* text begins with a quote. Returns what follows the closing one, or NULL if there is none. */

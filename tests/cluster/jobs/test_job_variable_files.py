@@ -2,13 +2,18 @@
 
 tests/system/job/test_variables.py has the real systemd.
 """
+import ctypes
+import itertools
 import pathlib
 import re
 
+from alarm_hosts import Alarms, finish
 from days import NIGHTLY, Days
 from job_hosts import Host, Site
+from job_runs import make_late
 from job_tables import deploy, deployed, jobs_of
 from kinds import needs_root
+from nodes import STEADY, Cluster
 
 COPIES = "/run/dlock-variables"
 OWN, OF_HOST = "/etc/default/dlock-job-backup", "/etc/environment"
@@ -28,6 +33,13 @@ FAULTS = [
     (b"A=/secret # why", "comment"), (b"export A=$HOME/secret", "no shell"), (b'export A="`secret`"', "no shell"),
     (b"export A=secret B=2", "no shell"), (b"export A=~/secret", "no shell"), (b". /etc/secret", "NAME=VALUE"),
     (b"A: secret", "NAME=VALUE"), (b"my-name=secret", "NAME=VALUE"), (b"DLOCK_COMMAND=secret", "for itself"),
+]
+# Debian 12 and 13 read these alike.
+FOR_LOGINS = [
+    "export CLASSPATH=.:$JAVA_HOME/lib", "A=$(cat key)\nB=~/x\nC=`id`", 'A=pass\\word\nB="a\\"b"\nC="\\$"', "A=1 # one\nB=a#b\nC='a#b'\nD=\"a\" # b",
+    "A='open\nB=\"mixed'\nC=x\"\nD=\"\nE=''\nF=\"a\" \"b\"", "A=1; export A\nexport B=1 C=2", "A=one \\\ntwo\nB=a\\ \nb\nC=a\\#\nD=1", "A=1\nB=2\\",
+    "A=1  \nB= 2\nC =3\n\tD=4\nE='x' ", "export  A=1\nexport\tB=1\n export C=1", "A=1\nA\nB=1\nexport B\nC=1\nC=2",
+    "alias ll='ls -l'\nmy.name=1\n=2\n# A=1\nB=",
 ]
 
 
@@ -55,17 +67,52 @@ def test_a_file_as_people_save_it_gives_the_variables_of_the_clean_one() -> None
     with Days() as days:
         host = Host(days)
         files = give_files(host)
-        for file, original in (files / "dlock-job-backup", "/etc/default"), (files / "environment", OF_HOST):
-            for text in LIKE_CLEAN:
-                file.write_bytes(text)
-                fault, copied = copy(host, original)
-                assert (fault, re.sub(" +$", "", copied, flags=re.MULTILINE)) == ("", CLEAN), text
-            for line in KEPT:
-                file.write_text(f"{line}\n")
-                assert copy(host, original) == ("", f"{line.removeprefix('export ')}\n")
-        (files / "environment").write_text("alias ll='ls -l'\nmy.name=1\nA=1 # one\n")
+        for text in LIKE_CLEAN:
+            (files / "dlock-job-backup").write_bytes(text)
+            fault, copied = copy(host)
+            assert (fault, re.sub(" +$", "", copied, flags=re.MULTILINE)) == ("", CLEAN), text
+        for line in KEPT:
+            (files / "dlock-job-backup").write_text(f"{line}\n")
+            assert copy(host) == ("", f"{line.removeprefix('export ')}\n")
+        (files / "environment").write_bytes(LIKE_CLEAN[0])
         (files / "locale").write_text("export LANG=C.UTF-8\n")
-        assert copy(host, OF_HOST) == ("", "A=1 \nLANG=C.UTF-8\n")
+        assert copy(host, OF_HOST) == ("", 'A="1"\nCACHE="/srv/my cache"\nLANG="C.UTF-8"\n')
+
+
+def ask_pam_env(file: pathlib.Path) -> set[str]:
+    """Returns each NAME=VALUE that a login gets from this file."""
+    (file.parent / "login").write_text(f"session required pam_env.so conffile=/dev/null envfile={file}\n")
+    pam, handle, no_conversation = ctypes.CDLL("libpam.so.0"), ctypes.c_void_p(), (ctypes.c_void_p * 2)()
+    pam.pam_getenvlist.restype = ctypes.POINTER(ctypes.c_char_p)
+    assert pam.pam_start_confdir(b"login", b"root", no_conversation, bytes(file.parent), ctypes.byref(handle)) == 0
+    assert pam.pam_open_session(handle, 0) == 0
+    found = {each.decode() for each in itertools.takewhile(bool, pam.pam_getenvlist(handle))}
+    pam.pam_end(handle, 0)
+    return found
+
+
+@needs_root
+def test_a_job_gets_from_the_file_of_the_host_what_a_login_gets() -> None:
+    with Days() as days:
+        host = Host(days)
+        file = give_files(host) / "environment"
+        for text in FOR_LOGINS:
+            file.write_text(f"{text}\n")
+            fault, copied = copy(host, OF_HOST)
+            found = {re.sub(r'\\(.)|"', r"\1", line) for line in copied.splitlines()}
+            assert found and (fault, found) == ("", ask_pam_env(file)), (text, fault, found)
+
+
+@needs_root
+def test_the_alarm_gets_from_the_file_of_the_host_what_a_login_gets() -> None:
+    with Cluster(followers=0, settings=STEADY) as cluster:
+        alarms = Alarms(cluster, 'printf "%s\\n" "$PROXY" "$OF_UNIT" >"$D/sent"')
+        file = cluster.directory / "environment"
+        file.write_bytes(b"CITY=K\xf6ln\nexport PROXY=http://corp\\ann:pa$s@proxy\nOF_UNIT=host\n")
+        make_late(cluster, "backup")
+        prefix = ["unshare", "--mount", "sh", "-c", f'mount --bind "$0" {OF_HOST} && exec "$@"', file]
+        status, error = finish(alarms.start(0, prefix, OF_UNIT="unit"))
+        assert (status, alarms.sent.read_text()) == (0, "http://corp\\ann:pa$s@proxy\nunit\n"), error
 
 
 @needs_root
