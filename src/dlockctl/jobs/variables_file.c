@@ -170,42 +170,77 @@ static bool split_value(const char *text, struct value *ret_value)
         return true;
 }
 
-/* A line with "export" was written for a shell. Returns true if systemd gives it the value that a shell would. */
-static bool is_same_in_shell(const char *value)
+/* Returns true if a shell would put something else in place of a part, as in   $HOME   "`id`"   /bin:~/bin */
+static bool has_expansion(const struct value *value, const char *bare)
 {
-        if (!is_one_of(value[0], "\"'"))
-                return value[0] != '~' && *find_unescaped(value, BLANKS "\"'$`;") == '\0';
-        if (*variables_file_skip_quotes(value) != '\0')
-                return false;
-        return value[0] == '\'' || *find_unescaped(value, "$`") == '\0';
+        for (const char *at = value->begin; at < value->bare; at = skip_blanks(variables_file_skip_quotes(at)))
+                if (*at == '"' && *find_unescaped(at + 1, "\"$`") != '"')
+                        return true;
+        return strpbrk(bare, "$`") || bare[0] == '~' || strstr(bare, ":~");
 }
 
-/* Returns true for   1; export A   and for a backslash that would swallow the assignment of the next line. */
-static bool hides_statement(const char *bare)
+/* Returns true for   pass\word   where systemd and a shell drop the backslash, but cron keeps it. At the end of a line,
+ * it only continues that line. */
+static bool has_bare_backslash(const char *bare)
 {
-        for (const char *at = strpbrk(bare, ";\n"); at; at = strpbrk(at + 1, ";\n")) {
-                if (skip_word(skip_blanks(at + 1), "export"))
+        for (const char *at = strchr(bare, '\\'); at; at = strchr(at + 1, '\\'))
+                if (at[1] != '\n')
                         return true;
-                if (*at == '\n' && shell_is_assignment(at + 1))
-                        return true;
-        }
         return false;
 }
 
-/* Returns the fault, or NULL. */
-static const char *judge_value(const struct value *value, bool has_export)
+/* Returns true for   --name="a b"   where a shell drops the quotes and systemd keeps them, and for   "a" b   where
+ * systemd drops the blank. A shell cannot read   it's   at all, which leaves one reading. */
+static bool has_quotes_around_part(const struct value *value, const char *bare)
 {
-        const char *text = copy_trimmed(value->begin, value->comment);
-        const bool is_all_quoted = value->begin < value->bare && value->bare == value->comment;
-        const bool allows_comment = is_all_quoted || has_export;
+        for (const char *at = value->begin; at < value->bare;) {
+                const char *after = variables_file_skip_quotes(at);
 
-        if (value->comment < value->end && !allows_comment)
-                return "# may begin a comment; expected the value in single quotes";
-        if (hides_statement(copy_trimmed(value->bare, value->comment)))
+                at = skip_blanks(after);
+                if (at > after && at < value->comment)
+                        return true;
+        }
+
+        const char *quote = strpbrk(bare, "\"'");
+        return quote && variables_file_skip_quotes(quote);
+}
+
+/* Returns true for   1; export A   and   1 B=2   and for a backslash that would swallow the assignment of the next
+ * line. */
+static bool hides_statement(const char *bare)
+{
+        for (const char *at = strpbrk(bare, BLANKS "\n"); at; at = strpbrk(at + 1, BLANKS "\n"))
+                if (shell_is_assignment(at + 1))
+                        return true;
+        return strchr(bare, ';') != nullptr;
+}
+
+/* A value must have only one reading, whether its author has thought of systemd, a shell or cron. Returns the fault, or
+ * nullptr. */
+static const char *judge_value(const struct value *value)
+{
+        const char *bare = copy_trimmed(value->bare, value->comment);
+
+        if (has_expansion(value, bare))
+                return "no shell reads this file, so $, ` and ~ stay text; expected the value, written out, in single "
+                       "quotes";
+        if (hides_statement(bare))
                 return "the value runs into another statement; expected it in single quotes";
-        if (has_export && !is_same_in_shell(text))
-                return "no shell reads this file; expected one value, written out, in single quotes";
-        return NULL;
+        if (has_bare_backslash(bare))
+                return "a backslash would be lost; expected the value in single quotes";
+        if (has_quotes_around_part(value, bare))
+                return "quotes enclose only a part of the value; expected all of it in single quotes";
+        return nullptr;
+}
+
+/* For systemd, the "# why" of   A=1 # why   belongs to the value. But systemd never reads a line with "export". */
+static const char *judge_comment(const struct value *value, bool has_export)
+{
+        const bool is_all_quoted = value->begin < value->bare && value->bare == value->comment;
+
+        if (value->comment == value->end || is_all_quoted || has_export)
+                return nullptr;
+        return "# may begin a comment; expected the value in single quotes";
 }
 
 /* --- the line --- */
@@ -229,8 +264,12 @@ static struct assignment read_assignment(struct variables_file *file, const char
         advance(file, value.end);
 
         const char *text_of_value = copy_trimmed(value.begin, value.comment);
-        const char *fault = variables_file_judge_variable(name, text_of_value) ?: judge_value(&value, has_export);
+        const char *fault = variables_file_judge_variable(name, text_of_value);
 
+        if (!fault)
+                fault = judge_value(&value);
+        if (!fault)
+                fault = judge_comment(&value, has_export);
         if (fault)
                 return (struct assignment){ .line_number = line_number, .fault = fault };
 

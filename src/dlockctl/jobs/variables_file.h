@@ -5,7 +5,8 @@
  *
  *   the file has                                       the reader gives
  *   a byte order mark, CRLF, export A=1, A="1" # why   the assignment, in a form that systemd understands
- *   Latin-1, an open quote, export A=$B, . other-file  a fault
+ *   Latin-1, an open quote, . other-file               a fault
+ *   a value with two readings: $B, ~/a, pass\word      a fault
  *
  * All returned strings are phrases (base/phrase.h). No fault shows a part of the file, which may have passwords. */
 #pragma once

@@ -25,13 +25,19 @@ LIKE_CLEAN = [
     b"#!/bin/sh\n# K\xf6ln \\\nset -a\nA = 1\n; it's off\n\nCACHE='/srv/my cache' # it's big\nexport A CACHE\n",
 ]
 # systemd gets these as they are.
-KEPT = ["A=a#b", "A=pa$word", 'A="one\nexport B=two # three"', "A=it's", "A=one \\\n  two", "A=", 'export A="\\$1"', "A=K\u00f6ln"]
+KEPT = ["A=a#b", "A='pa$word ~ \\ `;'", 'A="one\nexport B=two # three"', "A=it's", "A=one \\\n  two", "A=", 'A="it\'s \\$1"', "A=K\u00f6ln",
+        "A=-Xmx1g -Da=b", "A=https://host/~ann?a=1&b=2", 'A="~/a\\b"', "A='it'\"'\"'s'"]
+TWO_READINGS = [
+    ("$(cat secret)", "no shell"), ("$HOME/secret", "no shell"), ('"${HOME}/secret"', "no shell"), ('"`secret`"', "no shell"),
+    ("'a'\"$secret\"", "no shell"), ("~/secret", "no shell"), ("/bin:~/secret", "no shell"), ("secret\\word", "backslash"),
+    ("'secret'\\''s'", "backslash"), ('--name="my secret"', "only a part"), ('"my" secret', "only a part"), ("'my' 'secret'", "only a part"),
+    ("secret B=2", "another statement"), ("secret;", "another statement"),
+]
 FAULTS = [
     (b"CITY=K\xf6ln", "not UTF-8"), ("A=\ufffe".encode(), "not UTF-8"), ("A=1".encode("utf-16"), "UTF-16"),
     (b"A='secret\nB=2", "not closed"), (b'A="secret\nB="2"', "not closed"),
     (b"A=secret\\\nB=2", "another statement"), (b"A=secret; export A", "another statement"),
-    (b"A=/secret # why", "comment"), (b"export A=$HOME/secret", "no shell"), (b'export A="`secret`"', "no shell"),
-    (b"export A=secret B=2", "no shell"), (b"export A=~/secret", "no shell"), (b". /etc/secret", "NAME=VALUE"),
+    (b"A=/secret # why", "comment"), (b". /etc/secret", "NAME=VALUE"),
     (b"A: secret", "NAME=VALUE"), (b"my-name=secret", "NAME=VALUE"), (b"DLOCK_COMMAND=secret", "for itself"),
 ]
 # Debian 12 and 13 read these alike.
@@ -72,8 +78,9 @@ def test_a_file_as_people_save_it_gives_the_variables_of_the_clean_one() -> None
             fault, copied = copy(host)
             assert (fault, re.sub(" +$", "", copied, flags=re.MULTILINE)) == ("", CLEAN), text
         for line in KEPT:
-            (files / "dlock-job-backup").write_text(f"{line}\n")
-            assert copy(host) == ("", f"{line.removeprefix('export ')}\n")
+            for prefix in "", "export ":
+                (files / "dlock-job-backup").write_text(f"{prefix}{line}\n")
+                assert copy(host) == ("", f"{line}\n"), (prefix, line)
         (files / "environment").write_bytes(LIKE_CLEAN[0])
         (files / "locale").write_text("export LANG=C.UTF-8\n")
         assert copy(host, OF_HOST) == ("", 'A="1"\nCACHE="/srv/my cache"\nLANG="C.UTF-8"\n')
@@ -135,6 +142,33 @@ def test_a_line_that_would_lose_a_variable_is_named_and_stops_the_start() -> Non
         (files / "environment").write_text("")
         (files / "dlock-job-backup").write_text(CLEAN)
         assert host.type(start) == (0, "ran\n")
+
+
+@needs_root
+def test_a_value_with_two_readings_is_refused_with_and_without_export() -> None:
+    with Days() as days:
+        host = Host(days)
+        file = give_files(host) / "dlock-job-backup"
+        for (value, cause), prefix in itertools.product(TWO_READINGS, ("", "export ")):
+            file.write_text(f"{prefix}A={value}\n")
+            fault = copy(host)[0]
+            assert fault.startswith(f"{OWN}, line 1: ") and cause in fault and "single quotes" in fault and "secret" not in fault, (value, fault)
+
+
+@needs_root
+def test_an_upgrade_names_each_line_that_is_refused_or_may_surprise() -> None:
+    with Days() as days:
+        host = Host(days)
+        files = give_files(host)
+        host.add()
+        (files / "dlock-job-backup").write_text("A=$(cat secret)\nB='$secret'\nC=~/secret\n# D=$secret\nE=secret\\word\n")
+        (files / "environment").write_text("export A=$secret\nB=secret#1\nC = secret\nD='secret' \nexport A\n")
+        status, _, error = host.job("upgrade")
+        assert status == 1 and "secret" not in error, error
+        assert re.findall(rf"backup does not run on this host until you correct this: {OWN}, line (\d)", error) == list("135"), error
+        assert re.findall(rf"warning: {OF_HOST}, line (\d)", error) == list("2345"), error
+        (files / "dlock-job-backup").write_text(CLEAN)
+        assert host.job("upgrade")[0] == 0
 
 
 def follow_refusal(host: Host, result: tuple[int, str, str]) -> None:

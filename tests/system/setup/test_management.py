@@ -85,10 +85,10 @@ def run_real_programs(host):
     wait_until(lambda: re.search(r"left behind.*: ssh \(PID", host.out("journalctl -u dlock-job-ping")), "the line")
 
     add = "dlockctl job add secret @yearly -- 'printenv SECRET >/root/secret'"
-    for value, warns, found in ((r"a\b", True, "ab"), (r"'a\b'", False, r"a\b")):
+    for value, is_refused in ((r"a\b", True), (r"'a\b'", False)):
         host.write("/etc/default/dlock-job-secret", f"SECRET={value}\n", 0o600)
-        assert ("single quotes" in host.run(add).stderr) == warns
-        assert host.out("dlockctl job run secret >/dev/null && cat /root/secret") == found
+        assert ("single quotes" in host.run(add).stderr) == is_refused
+        assert host.out("dlockctl job run secret >/dev/null; cat /root/secret", check=False) == ("" if is_refused else r"a\b")
     host.write("/etc/environment", "PATH=$PATH:/opt/bin\n")
     assert "/etc/environment, line 1" in host.run(add).stderr and "sent a test" in host.out("dlockctl alarm test")
     host.write("/etc/environment", "")
