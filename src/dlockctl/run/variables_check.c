@@ -1,6 +1,7 @@
 #include "variables_check.h"
 
 #include <errno.h>
+#include <glob.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -22,6 +23,33 @@ static bool is_link(const char *path)
         struct stat status;
 
         return lstat(path, &status) == 0 && S_ISLNK(status.st_mode);
+}
+
+static bool is_same_file(const char *one_path, const char *other_path)
+{
+        struct stat one, other;
+
+        if (stat(one_path, &one) < 0 || stat(other_path, &other) < 0)
+                return false;
+        return one.st_dev == other.st_dev && one.st_ino == other.st_ino;
+}
+
+/* Returns true if a drop-in names this file in an EnvironmentFile=, which systemd reads after each ExecStartPre=. */
+static bool is_loaded_directly(const char *job_name, const char *path)
+{
+        _cleanup_(systemd_done) struct systemd systemd = { .patience_ms = SYSTEMD_ANSWER_MS };
+        _cleanup_free_ char *files = systemd_get(&systemd, job_unit(job_name, "service"), "Service.EnvironmentFiles");
+
+        for (char *rest = files; rest;) {
+                _cleanup_(globfree) glob_t found = {};
+
+                /* systemd takes each path for a pattern. */
+                (void)glob(strsep(&rest, "\n"), 0, nullptr, &found);
+                for (size_t i = 0; i < found.gl_pathc; i++)
+                        if (is_same_file(found.gl_pathv[i], path))
+                                return true;
+        }
+        return false;
 }
 
 /* The functions below return why the variables have not arrived, or NULL. */
@@ -71,6 +99,12 @@ static const char *judge_file_of_admin(const char *name)
 
         if (fault || access(path, F_OK) < 0)
                 return fault;
+        /* A new start would not help, because its ExecStartPre= would write the file again. */
+        if (variables_copy_is_outdated(name) && !is_loaded_directly(name, path))
+                return phrase(
+                        "%s has changed since this start has read it. If an ExecStartPre= writes it, add "
+                        "EnvironmentFile=-%s to that drop-in",
+                        path, path);
         /* The path of the copy ends like that of the file. */
         return judge_setting(name, path, VARIABLES_OF_JOBS);
 }

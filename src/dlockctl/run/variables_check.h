@@ -3,7 +3,7 @@
  * Without CACHE, the command "rm -r $CACHE/tmp" would delete the wrong files. systemd reads the files of the variables,
  * and starts nothing if it cannot read those of "job apply". But a drop-in can make it leave them out. The job's user
  * cannot read these files, but can see that they exist. It also sees the fault that root has found in a file of the
- * administrator (jobs/variables_copy.h). */
+ * administrator, and whether that file has changed since (jobs/variables_copy.h). */
 #pragma once
 
 #include "start.h"

@@ -171,6 +171,24 @@ def test_an_upgrade_names_each_line_that_is_refused_or_may_surprise() -> None:
         assert host.job("upgrade")[0] == 0
 
 
+@needs_root
+def test_a_job_does_not_run_if_its_file_is_written_after_the_copy() -> None:
+    with Days() as days:
+        host = Host(days)
+        give_files(host)
+        host.add(at="@hourly")
+        days.go_to("01-01 13:00")
+
+        def start(before: str) -> tuple[int, str]:
+            return host.type(f"dlockctl job copy-variables dlock-job-backup.service && {before} && "
+                             f"exec env DLOCK_JOB_UNIT=1 SYSTEMD_EXEC_PID=$$ {host.start_line()}")
+
+        for writing in f"echo A=1 >{OWN}", f"echo A=2 >{OWN}", f"echo A=3 >{OWN}.new && touch -r {OWN} {OWN}.new && mv {OWN}.new {OWN}":
+            status, said = start(writing)
+            assert status == 243 and f"{OWN} has changed" in said and not days.job()["runs"], said
+        assert start(f"chmod 600 {OWN}") == (0, "ran\n")
+
+
 def follow_refusal(host: Host, result: tuple[int, str, str]) -> None:
     status, _, error = result
     assert status == 2 and "would run without its variables" in error and "nothing was changed" in error, result

@@ -110,7 +110,7 @@ def test_a_dangling_link_in_etc_default_keeps_a_job_from_running() -> None:
         link = "mount -t tmpfs none /etc/default && ln -s secrets /etc/default/dlock-job-plain"
         status, said = start(host, "plain", prepare=link)
         assert status == 243 and "/etc/default/dlock-job-plain is a link to a file that does not exist" in said, said
-        assert start(host, "plain", prepare=f"{link} && touch /etc/default/secrets") == (0, "ran\n")
+        assert start(host, "plain", prepare=f"{link} && touch /etc/default/secrets && dlockctl job copy-variables dlock-job-plain.service") == (0, "ran\n")
 
 
 @needs_root
