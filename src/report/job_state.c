@@ -133,3 +133,8 @@ bool job_has_recovered(const struct job *job)
 
         return !job->removed && !job_was_dismissed(job) && ended && ended->result == JOB_OK;
 }
+
+bool job_is_done_for_word(const struct job *job)
+{
+        return job->once_for && job->period_left_ms > 0 && job->runs[0].result == JOB_OK;
+}

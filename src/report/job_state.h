@@ -38,3 +38,5 @@ bool job_is_hidden(const struct job *job);
 bool job_was_dismissed(const struct job *job);
 /* For a job without a problem: returns true if it has succeeded, and was not just removed or reset. */
 bool job_has_recovered(const struct job *job);
+/* True if the last run had --once-for and has succeeded, so that a start with the word in job->note is skipped. */
+bool job_is_done_for_word(const struct job *job);

@@ -54,8 +54,8 @@ static const struct reply changes[] = {
         [LOCK_NAMELESS] = { WIRE_UNKNOWN, DLOCK_CAUSE_NONE,
                             "a rule needs the name of this user, and the node could not look it up in time" },
         [LOCK_FOREIGN_JOB] = { WIRE_REJECTED, DLOCK_CAUSE_PERMISSION,
-                               "this job belongs to another user: choose another name, or let that user or root "
-                               "remove the job" },
+                               "this job belongs to another user: choose another name, or see "
+                               "dlock-jobs-reference(7)" },
         [LOCK_OTHER_LEASE] = { WIRE_REJECTED, DLOCK_CAUSE_INVALID,
                                "this lease has a fixed end, so it cannot be renewed" },
         [LOCK_GUEST] = { WIRE_REJECTED, DLOCK_CAUSE_PERMISSION,

@@ -78,7 +78,7 @@ def test_a_period_of_another_user_does_not_stop_the_first_run_of_root_in_silence
 def test_a_name_passes_to_another_user_after_its_removal() -> None:
     with Site(1) as site:
         (host,) = site.hosts
-        for name, option in (("at", AT), ("every", EVERY), ("once-for", "--once-for v1")):
+        for name, option in (("at", AT), ("every", EVERY)):
             assert run_as(host, 33, option, name) == (0, "ran\n")
             status, said = run_as(host, 0, option, name)
             assert status == 125 and "another user has used up this turn" in said, said
@@ -90,6 +90,27 @@ def test_a_name_passes_to_another_user_after_its_removal() -> None:
             site.go_to(when)
             assert run_as(host, 33, AT, "at") == run_as(host, 33, EVERY, "every") == (0, "ran\n")
             assert site.problems() == []
+
+
+@needs_root
+def test_no_advice_about_the_user_lets_a_finished_migration_run_again() -> None:
+    once = "--once-for 'v 1'"
+    with Site(1) as site:
+        (host,) = site.hosts
+        assert run_as(host, 0, once, "migrate") == (0, "ran\n")
+        status, said = run_as(host, 33, once, "migrate")
+        assert status == 125 and "is done for 'v 1'" in said, said
+        advice = said.partition("let root type: ")[2]
+        assert host.type(f"export PATH={host.config}:$PATH:/usr/sbin LD_PRELOAD={host.config}/wall_clock.so; {advice}")[0] == 0, said
+        status, said = run_as(host, 33, once, "migrate")
+        assert status == 0 and "ran\n" not in said, said
+        assert run_as(host, 33, "--once-for v2", "migrate") == (0, "ran\n")
+
+        status, said = run_as(host, 0, "--once-for v2", "migrate")
+        assert status == 125 and "has done the job for v2" in said and "remove" not in said, said
+        assert host.follow(host.job("remove", "migrate")[1], "the job's user")[0] == 0
+        status, said = run_as(host, 0, "--once-for v2", "migrate")
+        assert status == 0 and "ran\n" not in said, said
 
 
 @needs_root
