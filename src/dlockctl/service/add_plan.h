@@ -23,6 +23,7 @@ struct add_plan {
         struct drop_ins gated;            /* the units and templates that get a gate */
         const char *gates[2 * GROUP_MAX]; /* gates[i] is the drop-in for gated.units[i] */
         const char *parts[PARTS];         /* the drop-in for each part from PART_HOLD on, or "" if it gets none */
+        const char *check;                /* the command of --check, or ""; --again does not use this */
 };
 
 /* Asks systemd for the group, and composes all drop-ins. It changes nothing on the host.

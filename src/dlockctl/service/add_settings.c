@@ -4,35 +4,11 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "check_file.h"
+
 #define SETTINGS_HEAD SERVICE_HEAD "[Service]\n"
 #define GRACE_SETTING "Environment=ASSURED_GRACE="
 #define PREFER_LINE "Environment=PREFER=yes\n"
-
-/* Escapes a value for use inside the quotes of Environment=. */
-static const char *escape(const char *value)
-{
-        char *text = "";
-
-        for (const char *letter = value; *letter != '\0'; letter++) {
-                if (*letter == '\n')
-                        phrase_add(&text, "\\n");
-                else if (*letter == '\t')
-                        phrase_add(&text, "\\t");
-                else if (*letter == '\\' || *letter == '"')
-                        phrase_add(&text, "\\%c", *letter);
-                else
-                        phrase_add(&text, "%c", *letter);
-        }
-        return unit_double_percent_signs(text);
-}
-
-/* Returns a drop-in that sets one variable, or "" for an empty value. */
-static char *compose_variable(const char *variable, const char *value)
-{
-        if (value[0] == '\0')
-                return "";
-        return phrase(SETTINGS_HEAD "Environment=\"%s=%s\"\n", variable, value);
-}
 
 const char *add_compose_hold(uint32_t ttl_ms)
 {
@@ -41,12 +17,12 @@ const char *add_compose_hold(uint32_t ttl_ms)
 }
 
 /* Returns the supervisor's drop-in with this grace. With --again, it may have another one already. */
-static char *put_grace(const char *text, uint32_t grace_ms)
+static char *put_grace(const struct setup *setup, const char *text, uint32_t grace_ms)
 {
         const char *old_line = strstr(text, "\n" GRACE_SETTING);
         const char *line = phrase(GRACE_SETTING "%" PRIu32 "ms", grace_ms);
 
-        if (!strstr(text, "\nEnvironment=\"CHECK="))
+        if (!check_file_is_set_in(setup, text))
                 tool_die(EXIT_USAGE, "--grace needs a --check: without one, dlock sets no limit on a start");
         if (strstr(text, "\nEnvironment=CHECK_STANDBYS=yes\n"))
                 tool_die(EXIT_USAGE, "contradictory options: the check of --check-standbys has no --grace");
@@ -61,13 +37,13 @@ const char *add_compose_supervisor(const struct service_options *options, const 
 
         if (options->again)
                 text = drop_in_read(setup->units[PART_CHECK]);
-        else if (options->check)
-                text = compose_variable("CHECK", escape(options->check));
+        else if (options->check && options->check[0] != '\0')
+                text = phrase(SETTINGS_HEAD "%s", check_file_compose_line(check_file_path(setup)));
 
         if (options->check_standbys)
                 phrase_add(&text, "Environment=CHECK_STANDBYS=yes\n");
         if (options->grace_ms != 0)
-                text = put_grace(text, options->grace_ms);
+                text = put_grace(setup, text, options->grace_ms);
         /* With --again, the existing drop-in may have this line already. */
         if (options->prefer && !strstr(text, "\n" PREFER_LINE)) {
                 if (text[0] == '\0')
@@ -95,5 +71,7 @@ const char *add_compose_addresses(const struct service_options *options, const s
 
         for (size_t i = 0; i < options->address_count; i++)
                 phrase_join(&addresses, " ", options->addresses[i]);
-        return compose_variable("ADDRESS", addresses);
+        if (addresses[0] == '\0')
+                return "";
+        return phrase(SETTINGS_HEAD "Environment=\"ADDRESS=%s\"\n", addresses);
 }

@@ -1,7 +1,7 @@
 /* add_settings.h - composes the drop-ins in which "dlockctl service add" stores its options, such as:
  *
  *   [Service]
- *   Environment="CHECK=curl -f localhost"
+ *   Environment=CHECK_STANDBYS=yes
  *   Environment=PREFER=yes
  *
  * With --again, a text begins as the drop-in that exists. All results are phrases (base/phrase.h), which the caller
@@ -12,8 +12,8 @@
 
 /* For dlock-hold@, which holds the lock: --ttl. */
 const char *add_compose_hold(uint32_t ttl_ms);
-/* For dlock-check@, the supervisor: --check, --check-standbys, --grace and --prefer. It exits with a message if
- * --grace would have no effect. */
+/* For dlock-check@, the supervisor: --check, --check-standbys, --grace and --prefer. The command of the check is in a
+ * file of its own (check_file.h). It exits with a message if --grace would have no effect. */
 const char *add_compose_supervisor(const struct service_options *options, const struct setup *setup);
 /* For dlock-address@: --address. */
 const char *add_compose_addresses(const struct service_options *options, const struct setup *setup);

@@ -19,7 +19,7 @@ void advise_on_group(struct systemd *systemd, const struct setup *setup, const s
 /* For --check-standbys, on a host where the group is stopped: runs the check, and warns if it fails. drop_in is the
  * text that sets the check. */
 void advise_on_standby_check(struct systemd *systemd, const struct setup *setup, const struct group *group,
-                             const char *drop_in);
+                             const char *drop_in, const char *command);
 
 /* Warns if the supervisor's drop-in has both --prefer and --grace. */
 void advise_on_preference(const struct setup *setup, const char *drop_in);

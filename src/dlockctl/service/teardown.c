@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "check_file.h"
 #include "dlockctl/host/marks.h"
 #include "report/words.h"
 #include "service.h"
@@ -68,6 +69,7 @@ static void unbind_group(const struct setup *setup, const struct drop_ins *files
                 else
                         service_require(drop_in_delete(files->units[i]));
         }
+        service_require(check_file_delete(setup));
         service_require(SYSTEMCTL("daemon-reload"));
 }
 

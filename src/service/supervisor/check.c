@@ -55,7 +55,7 @@ static void write_failure(int status, const char *last_line, const struct check_
  * empty pipe, and reports that the check was killed. */
 static void run_command(const char *command, uint64_t limit_ms, const struct check_user *user)
 {
-        char last_line[CHILD_LINE_BYTES];
+        char last_line[CHILD_LINE_BYTES] = "";
         int r = check_user_become(user);
 
         if (r < 0) {
@@ -64,7 +64,12 @@ static void run_command(const char *command, uint64_t limit_ms, const struct che
         }
         /* The socket for sd_notify(3) belongs to the supervisor, so do not pass it on to the command. */
         (void)unsetenv("NOTIFY_SOCKET");
-        r = child_run((const char *const[]){ "/bin/sh", "-c", command, NULL }, (int)limit_ms, last_line);
+        /* Every user can read the arguments of a process, but not its environment (ADD-ONS.md V29). */
+        if (setenv("CHECK", command, /* replace= */ true) < 0)
+                r = -errno;
+        else
+                r = child_run((const char *const[]){ "/bin/sh", "-c", "eval \"$CHECK\"", NULL }, (int)limit_ms,
+                              last_line);
         if (r == 0)
                 write_result(0, PASSED);
         else if (r > 0)

@@ -2,7 +2,7 @@
 import json
 
 import layer
-from dlock import REFUSED, install, three_hosts
+from dlock import REFUSED, install, one_host, three_hosts
 from lab import wait_until
 from services import (
     UNITS,
@@ -240,3 +240,60 @@ def test_the_output_of_a_check_stays_in_the_journal(labs):
                         "grep -rs . /run/dlock-check /run/dlock-trouble; systemctl show 'dlock-*'", user="alice")
         assert "the check exited with 3" in seen and "hunter2" not in seen, seen
     assert "postgres://shop:hunter2@db" in a.out(quoted(problem["text"], "the check exited")[0])
+
+
+# It takes a second, so that ps finds it. It has all letters that a shell or systemd reads in its own way.
+SECRET_CHECK = r"""PASSWORD=hunter2 sleep 1
+# a "comment" \
+""" + "\t" + r"""printf %s '$HOME `id` 100% \n ä' >/dev/shm/checked """
+# The same as 1.11.0 wrote it.
+PUBLIC_CHECK = r"""Environment="CHECK=PASSWORD=hunter2 sleep 1\n# a \"comment\" \\\n\tprintf %%s '$HOME `id` 100%% \\n ä' >/dev/shm/checked """ + '"\n'
+
+
+def expect_a_private_check(host, name):
+    host.run("rm -f /dev/shm/checked")
+    wait_until(lambda: host.out("cat /dev/shm/checked", check=False) == r"$HOME `id` 100% \n ä", "the check to run as it was typed")
+    processes = wait_until(lambda: "sleep 1" in (listing := host.out("ps axeww", user="alice")) and listing, "ps to show the check")
+    seen = host.out(f"exec 2>&1; systemctl show 'dlock-*'; systemctl cat 'dlock-*'; systemctl status 'dlock-*'; "
+                    f"grep -rs . /etc/systemd /run/systemd/system /run/dlock-*; dlockctl service add --again --print '{name}'; "
+                    f"dlockctl service status '{name}'; dlockctl --json service", user="alice", check=False)
+    assert "dlock.check" in seen and "hunter2" not in seen + processes + host.out("journalctl -o verbose"), seen
+
+
+def test_only_root_can_read_the_command_of_a_check(labs):
+    a = one_host(labs)
+    name = r"my\x2dapp"
+    directory = f"{UNITS}/dlock-check@{name}.service.d"
+    drop_in, private = f"{directory}/dlock.conf", f"{directory}/dlock.check"
+    a.write(f"{UNITS}/{name}.service", TRACED)
+    a.write(f"{UNITS}/dlock-check@.service.d/quick.conf", "[Service]\nEnvironment=EVERY=3s\n")
+
+    def add_with(*words):
+        return json.loads(a.out(["dlockctl", "--json", "service", "add", name, *words]))["changed"]
+
+    assert add_with("--prefer", "--check", "true") and add_with("--prefer", "--check", SECRET_CHECK)
+    assert not add_with("--prefer", "--check", SECRET_CHECK)
+    expect_a_private_check(a, name)
+    today = [a.read(drop_in), a.read(private)]
+
+    # The upgrade moves the command. The age of the drop-in stays, because it says when --prefer was set.
+    public = "".join(PUBLIC_CHECK if line.startswith("EnvironmentFile=") else line for line in today[0].splitlines(keepends=True))
+    a.write(drop_in, public)
+    a.run(f"rm '{private}' && touch -d @1000000000 '{drop_in}' && systemctl daemon-reload")
+    install(a, "--reinstall")
+    assert [a.read(drop_in), a.read(private)] == today and a.out(["stat", "-c", "%Y", drop_in]) == "1000000000"
+    expect_a_private_check(a, name)
+
+    # Without its file, the supervisor would not start again.
+    a.run(["rm", private])
+    refused(a, f"dlockctl service add --again '{name}'", REFUSED, "dlock.check is missing")
+    assert add_with("--check", "true")
+
+    edited = public.replace("sleep 1", "sleep 1 # %H")
+    a.write(drop_in, edited)
+    assert "has been edited" in a.run(["dlockctl", "service", "add", "--again", name]).stderr and a.read(drop_in) == edited
+
+    assert add_with("--prefer") and not a.ok(["test", "-e", private])
+    add_with("--check", "true")
+    a.run(["dlockctl", "service", "remove", name])
+    assert not a.ok(["test", "-e", directory]) and not a.out("find /run/systemd/system -name 'dlock-try*'")

@@ -304,7 +304,7 @@ def checks_see_processes_and_the_network(_, hosts):
     refused(holder, "dlockctl service add nginx --check 'touch /etc/touched'", REFUSED, "check")
     holder.write("/root/check", "#!/bin/sh\n", 0o755)
     refused(holder, "dlockctl service add nginx --check /root/check", REFUSED, "as the user dlock-watch")
-    assert "CHECK" not in holder.out(f"cat {UNITS}/*/dlock.conf") and holder.unit("nginx", "MainPID") == process
+    assert "CHECK" not in holder.out(f"cat {UNITS}/*/dlock.*") and holder.unit("nginx", "MainPID") == process
     check = "pidof nginx && pgrep -x nginx && ss -Hltn | grep -q ':80 ' && ip address | grep -q host0"
     add_everywhere(hosts, "--check", f"{check} && test ! -e /etc/ill")
     holder.run(f"dlockctl service move nginx {standby.name}")

@@ -108,7 +108,7 @@ def host_with_app(labs):
 
 def setup_of(host):
     """The drop-ins of dlock, and what starts at boot."""
-    return host.out(f"cd {UNITS} && tail -n +1 */dlock.conf && ls multi-user.target.wants")
+    return host.out(f"cd {UNITS} && tail -n +1 */dlock.* && stat -c '%a %n' */dlock.* && ls multi-user.target.wants")
 
 
 def expect_running_app(host):
@@ -133,6 +133,7 @@ def upgrade_a_running_service(host, sample):
         return [host.unit(unit, "InvocationID") for unit in ("app", "part", "srv-app.mount", "dlock-address@app")]
 
     before = invocations()
+    host.run(f"rm {UNITS}/*/dlock.check")
     plant(host, sample)
     upgrade_from(host, sample.version)
     expect_running_app(host)
@@ -146,7 +147,7 @@ def test_the_service_of_each_release_gets_the_files_of_today(labs):
         host.run(installed.TYPED["service"], bound=180)
         today = setup_of(host)
         drop_ins = {path: file.text for path, file in later[-1].files.items() if file.mode is not None}
-        assert {path: host.read(path) for path in host.out(f"ls {UNITS}/*/dlock.conf").split()} == drop_ins, "services need a new sample"
+        assert {path: host.read(path) for path in host.out(f"ls {UNITS}/*/dlock.*").split()} == drop_ins, "services need a new sample"
         upgrade_a_stopped_service_of_1_1(host, first)
         assert setup_of(host) == today
         for sample in later:

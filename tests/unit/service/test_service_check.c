@@ -137,6 +137,12 @@ TEST(other_users_get_the_status_of_a_check_but_not_its_output)
         ck_assert_str_eq(describe_for_all("echo secret"), "");
 }
 
+/* V29 */
+TEST(the_command_of_a_check_is_no_argument_of_its_shell)
+{
+        ck_assert_str_eq(run_check("PASSWORD=secret; ! grep -q $PASSWORD /proc/$$/cmdline"), "");
+}
+
 TEST(a_check_has_no_descriptor_of_the_supervisor)
 {
         ck_assert_int_eq(dup2(STDERR_FILENO, 9), 9);
