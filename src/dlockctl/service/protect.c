@@ -8,6 +8,7 @@
 #include "report/requests.h"
 #include "report/rules.h"
 #include "service.h"
+#include "stop_locks.h"
 
 #define HOLD_USER "dlock-hold"
 /* A plain user name does not apply on guests. */
@@ -156,36 +157,66 @@ static const char *find_absent_host(const struct tool *tool)
 {
         _cleanup_members_ struct members *members = members_ask(tool->dlock);
 
-        for (size_t i = 0; members && i < members->count; i++)
+        if (!members)
+                return "a member";
+        for (size_t i = 0; i < members->count; i++)
                 if (!member_answers(&members->all[i]) && !members->all[i].witness)
                         return members_label(members, members->all[i].name);
         return NULL;
 }
 
-void protect_end(const struct tool *tool, const struct setup *setup)
+const char *protect_find_uncontrolled_host(const struct tool *tool, const struct setup *setup, const struct view *view)
+{
+        /* A guest can neither set a rule nor stop a service, and a very long name has no stop lock. */
+        return view->is_guest || setup->stop_lock[0] == '\0' ? find_absent_host(tool) : NULL;
+}
+
+static void keep_out_by_stop(const struct tool *tool, const struct setup *setup, const char *absent)
+{
+        stop_begin(tool, setup, phrase("removed on %s while a host was away", host_own_name()),
+                   /* last_holder= */ NULL);
+        tool_warn("%s is away, and may still have %s. So the cluster lists it as stopped, and no host starts it",
+                  absent, setup->name);
+}
+
+static const char *keep_out_by_rule(const struct tool *tool, const struct setup *setup, const char *absent)
+{
+        const char *failure = set_rule(tool, setup->lock, NO_HOLD_USER);
+
+        if (!failure)
+                tool_warn(
+                        "%s is away, and may still have %s. So a rule keeps all hosts from taking its lock. "
+                        "When no host has the service, run \"dlockctl allow --remove %s\"",
+                        absent, setup->name, words_quote(setup->lock));
+        return failure;
+}
+
+bool protect_end(const struct tool *tool, const struct setup *setup)
 {
         struct reported_rule rule;
         const char *failure = read_covering_rule(tool, setup->lock, &rule);
 
         if (!failure) {
                 const bool has_own_rule = strcmp(rule.name, setup->lock) == 0;
+                const bool is_chosen =
+                        has_own_rule && !TEXT_IS_ONE_OF(rule.who, HOLD_USER, HOLD_USER_WITH_GUESTS, NO_HOLD_USER);
                 const char *absent = find_absent_host(tool);
 
-                if (has_own_rule && !TEXT_IS_ONE_OF(rule.who, HOLD_USER, HOLD_USER_WITH_GUESTS))
-                        return;
-                if (absent || has_own_rule)
-                        failure = set_rule(tool, setup->lock, absent ? NO_HOLD_USER : "");
-                if (absent && !failure)
-                        tool_warn(
-                                "%s is away, and may still have %s. So a rule keeps all hosts from taking its lock. "
-                                "When no host has the service, run \"dlockctl allow --remove %s\"",
-                                absent, setup->name, words_quote(setup->lock));
+                if (absent && is_chosen) {
+                        keep_out_by_stop(tool, setup, absent);
+                        return true;
+                }
+                if (absent)
+                        failure = keep_out_by_rule(tool, setup, absent);
+                else if (has_own_rule && TEXT_IS_ONE_OF(rule.who, HOLD_USER, HOLD_USER_WITH_GUESTS))
+                        failure = set_rule(tool, setup->lock, /* who= */ "");
         }
         if (failure)
                 tool_warn(
                         "cannot change the rule for the lock %s: %s. When no host has the service, run "
                         "\"dlockctl allow --remove %s\"",
                         setup->lock, failure, words_quote(setup->lock));
+        return false;
 }
 
 void protect_reopen(const struct tool *tool, const struct setup *setup)

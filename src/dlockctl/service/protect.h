@@ -24,7 +24,10 @@ void protect_refuse_excluded_guest(const struct tool *tool, const struct setup *
  * default.
  *
  * A host that is down may still have the service, and would start a second copy at its boot. So if a member is away,
- * the lock gets a rule that admits only root instead. */
-void protect_end(const struct tool *tool, const struct setup *setup);
+ * the lock gets a rule that admits only root instead. A rule that an administrator has chosen must stay. In that case
+ * this begins a "service stop" (stop_locks.h), and returns true. */
+bool protect_end(const struct tool *tool, const struct setup *setup);
+/* Returns the name of a member that is away, if protect_end() could not keep it out. Otherwise NULL. */
+const char *protect_find_uncontrolled_host(const struct tool *tool, const struct setup *setup, const struct view *view);
 /* Removes such a rule for root, because the service is added anew. An upgrade must not do that. */
 void protect_reopen(const struct tool *tool, const struct setup *setup);

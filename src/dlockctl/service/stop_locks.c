@@ -131,13 +131,16 @@ void stop_add_host(const struct tool *tool, const struct setup *setup, const cha
                          setup->name);
 }
 
+const char *stop_describe_rest(const struct setup *setup)
+{
+        return phrase(" It stays listed as stopped. When no host has it any more, run \"dlockctl service start %s\".",
+                      words_quote(setup->name));
+}
+
 struct stop_farewell stop_drop_host(const struct tool *tool, const struct setup *setup, const char *host)
 {
         if (!find_recorded_host(tool, setup))
-                return (struct stop_farewell){ .sentence = phrase(
-                                                       " It stays listed as stopped. When no host has it any more, "
-                                                       "run \"dlockctl service start %s\".",
-                                                       words_quote(setup->name)) };
+                return (struct stop_farewell){ .sentence = stop_describe_rest(setup) };
         break_if_held(tool, lock_of_host(setup, host), "service remove");
 
         const char *other = find_recorded_host(tool, setup);

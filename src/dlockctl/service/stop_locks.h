@@ -39,5 +39,7 @@ struct stop_farewell {
         const char *sentence; /* for people, with a space in front; the caller does not free it */
 };
 
+/* The sentence for a stop that has no recorded hosts, and so outlasts each removal. */
+const char *stop_describe_rest(const struct setup *setup);
 /* Forgets a host that removes a stopped service, and ends the stop if it was the last one. */
 struct stop_farewell stop_drop_host(const struct tool *tool, const struct setup *setup, const char *host);

@@ -196,6 +196,22 @@ def a_host_that_was_down_starts_no_second_copy(hosts):
     a.run("dlockctl service remove app")
 
 
+def nor_does_it_if_the_lock_has_a_rule_of_its_own(hosts):
+    a, b, c = hosts
+    a.run("dlockctl allow app alice dlock-hold")
+    add([a, b], APP)
+    b.poweroff()
+    wait_until(lambda: listed(a, APP).get("next") == [], "that host to leave the queue")
+    done = a.run("dlockctl service remove app")
+    assert "goes on running" in done.stdout and "dlockctl service start app" in done.stdout and "on b is away" in done.stderr, done
+    b.boot()
+    wait_until(lambda: "service stop" in b.unit(APP.hold, "StatusText") or started_since_boot(b), "its hold unit to find the stop")
+    assert started_since_boot(b) == [] and a.is_active("app") and rules(c) == {"app": ["alice", "dlock-hold"]}
+    c.run("dlockctl run --wait app true", user="alice")
+    b.run("dlockctl service remove app && dlockctl service start app && dlockctl allow --remove app")
+    assert not listed(a, APP) and a.is_active("app")
+
+
 def other_rules_are_respected(a):
     own = {"app": ["alice", "dlock-hold"]}
     a.run("dlockctl allow app alice dlock-hold")
@@ -218,6 +234,7 @@ def test_other_users_cannot_take_the_lock_of_a_service(labs):
     write_units(hosts, app=TRACED)
     add_protects_the_lock(hosts)
     a_host_that_was_down_starts_no_second_copy(hosts)
+    nor_does_it_if_the_lock_has_a_rule_of_its_own(hosts)
     other_rules_are_respected(hosts[0])
 
 
