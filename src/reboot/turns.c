@@ -19,11 +19,14 @@
 #include "need.h"
 #include "obstacle.h"
 #include "own_turn.h"
+#include "report/reservation.h"
 #include "status.h"
 #include "trouble/report.h"
 
 /* Nodes notice within 5 seconds that a host is lost (TCP_USER_TIMEOUT in net/stream.c). */
 #define NOTICE_LOSS_S 6
+/* For each request about the rule of the lock. */
+#define RULE_ANSWER_MS 5000
 
 /* What lasts from one pass to the next. Each of the last three is changed only by the file of its name. */
 struct turns {
@@ -141,6 +144,15 @@ static int open_client(struct this_host *self, const char *client, char error[SE
         return r < 0 ? r : dlock_set_client(self->dlock, client);
 }
 
+/* Keeps other users from the lock, who could otherwise hold up all reboots (ADD-ONS.md V30). A guest is refused, and
+ * goes on, because the members set the rule. Returns a failure if the cluster does not answer. */
+static const char *reserve_lock(const struct this_host *self)
+{
+        const struct reservation result = reservation_make(self->dlock, RULE_ANSWER_MS, self->settings->lock, "root");
+
+        return result.outcome == RESERVATION_UNKNOWN ? result.failure : nullptr;
+}
+
 /* Returns NULL if the cluster has answered, and otherwise says what failed. */
 static const char *read_situation(const struct this_host *self, struct situation *ret_situation)
 {
@@ -150,6 +162,8 @@ static const char *read_situation(const struct this_host *self, struct situation
 
         if (!failure)
                 failure = holders_read_and_prune(self, &holders);
+        if (!failure)
+                failure = reserve_lock(self);
         if (failure)
                 return failure;
         *ret_situation = (struct situation){

@@ -1,4 +1,4 @@
-/* hold_options.c - splits the future command line of a hold unit into words, and parses it.
+/* hold_options.c - splits the command line of a hold unit into words, and parses it.
  *
  * The words are phrases (base/phrase.h), which nobody frees. */
 #include "hold_options.h"
@@ -55,19 +55,45 @@ static int split_words(const char *text, char *words[WORDS_MAX])
         return WORDS_MAX;
 }
 
-/* Returns the value of the unit's variable OPTIONS, or "". */
-static const char *read_extra_options(const char *unit)
+/* Returns the value of a variable of the unit, or "". */
+static const char *read_variable(const char *unit, const char *name)
 {
         if (!systemd_runs())
                 return "";
 
         /* For example: LANG=C "OPTIONS=--ttl 30s" */
         const char *environment = systemctl_get(unit, "Environment");
+        const char *prefix = phrase("%s=", name);
 
         for (const char *word = take_word(&environment); word; word = take_word(&environment))
-                if (text_after(word, "OPTIONS="))
-                        return word + strlen("OPTIONS=");
+                if (text_after(word, prefix))
+                        return word + strlen(prefix);
         return "";
+}
+
+struct hold_locks hold_options_find_locks(const char *unit)
+{
+        const char *lock = read_variable(unit, "LOCK");
+        const char *servers = read_variable(unit, "DLOCK_SERVER");
+        char *words[WORDS_MAX + 1] = { NULL };
+        const int count = split_words(phrase("dlockctl hold %s -- lock", read_variable(unit, "OPTIONS")), words);
+        _cleanup_(options_done) struct command_line hold = { .count = 0 };
+        struct hold_locks locks = { .count = 0 };
+
+        if (lock[0] == '\0' || options_read(&hold, count, words) != OPTIONS_GO_ON)
+                return locks;
+
+        /* The parsed options of "dlockctl hold" begin with the terms of its lease. */
+        const struct terms *terms = hold.options;
+
+        locks.names[locks.count++] = lock;
+        for (size_t i = 0; i < terms->extra_lock_count; i++)
+                locks.names[locks.count++] = phrase("%s", terms->extra_locks[i]);
+        if (hold.tool.servers)
+                locks.servers = phrase("%s", hold.tool.servers);
+        else if (servers[0] != '\0')
+                locks.servers = servers;
+        return locks;
 }
 
 struct lease_times service_check_options(const struct service_options *options, const struct setup *setup,
@@ -75,7 +101,7 @@ struct lease_times service_check_options(const struct service_options *options, 
 {
         const char *unit = setup->units[PART_HOLD];
         const char *times = times_write_service(ttl_ms);
-        const char *extra = read_extra_options(unit);
+        const char *extra = read_variable(unit, "OPTIONS");
         char *words[WORDS_MAX + 1] = { NULL };
         const int count = split_words(phrase("dlockctl hold %s %s -- lock", times, extra), words);
         _cleanup_(options_done) struct command_line hold = { .count = 0 };

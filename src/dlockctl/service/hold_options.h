@@ -11,3 +11,13 @@
  * invalid, or does not fit the options of "add". ttl_ms is the ttl that "add" will write. */
 struct lease_times service_check_options(const struct service_options *options, const struct setup *setup,
                                          uint32_t ttl_ms);
+
+/* The strings are phrases (base/phrase.h). */
+struct hold_locks {
+        const char *names[1 + DLOCK_LOCKS_MAX];
+        size_t count;        /* 0 if the unit's settings are invalid, or systemd does not tell them */
+        const char *servers; /* NULL unless the unit names its own */
+};
+
+/* Returns the locks that an installed hold unit asks for. */
+struct hold_locks hold_options_find_locks(const char *unit);

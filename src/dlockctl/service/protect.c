@@ -1,102 +1,34 @@
-/* protect.c - reads, chooses and sets the rule for the lock of a service. */
+/* protect.c - what "service add" and "service remove" do to the rule of the service's lock. */
 #include "protect.h"
 
 #include <string.h>
 
 #include "base/text.h"
 #include "report/members.h"
-#include "report/requests.h"
-#include "report/rules.h"
+#include "report/reservation.h"
 #include "service.h"
 #include "stop_locks.h"
 
-#define HOLD_USER "dlock-hold"
 /* A plain user name does not apply on guests. */
 #define HOLD_USER_WITH_GUESTS HOLD_USER "@*"
 /* No hold unit runs as root, so this rule keeps them all out. */
 #define NO_HOLD_USER "root"
-/* An upgrade waits this long for each service while the cluster is down. */
-#define ANSWER_MS 5000
 
 /* --- requests: each returns why it has failed, or NULL --- */
 
-static const char *ask(const struct tool *tool, struct dlock_request request, struct dlock_answer *ret_answer)
+static uint32_t choose_timeout_ms(const struct tool *tool)
 {
-        request.timeout_ms = tool->timeout_ms ?: ANSWER_MS;
-        if (dlock_ask(tool->dlock, &request, ret_answer) < 0)
-                return phrase("%s", dlock_get_error(tool->dlock));
-        return answer_is_yes_or_no(ret_answer) ? NULL : phrase("%s", ret_answer->reason);
+        return tool->timeout_ms ?: PROTECT_ANSWER_MS;
 }
 
-/* If no rule covers the lock, the name and the users of the result are "". */
 static const char *read_covering_rule(const struct tool *tool, const char *lock, struct reported_rule *ret_rule)
 {
-        const struct dlock_request request = { .operation = DLOCK_OP_RULES, .lock = lock, .consistent = true };
-        struct dlock_answer answer;
-        const char *failure = ask(tool, request, &answer);
-
-        if (failure)
-                return failure;
-
-        const char *text = answer.data;
-
-        if (!rules_next(&text, ret_rule))
-                *ret_rule = (struct reported_rule){ .name = "" };
-        return NULL;
+        return reservation_read_rule(tool->dlock, choose_timeout_ms(tool), lock, ret_rule).failure;
 }
 
-/* An empty "who" removes the rule. */
 static const char *set_rule(const struct tool *tool, const char *lock, const char *who)
 {
-        struct dlock_answer answer;
-
-        return ask(tool, request_set_rule(lock, who), &answer);
-}
-
-/* --- the choice --- */
-
-static bool admits_hold_user(const struct rule_word *word)
-{
-        return word->user_size == 0 || strcmp(phrase("%.*s", (int)word->user_size, word->user), HOLD_USER) == 0;
-}
-
-/* Returns the part of these rights that the hold units have. "@web1 alice" gives "dlock-hold@web1". */
-static const char *narrow_to_hold_user(const char *who)
-{
-        struct rule_word word;
-        char *narrowed = "";
-
-        while (rule_take_word(&who, &word)) {
-                if (!admits_hold_user(&word))
-                        continue;
-                phrase_join(&narrowed, " ", HOLD_USER);
-                if (word.hosts_size > 0)
-                        phrase_add(&narrowed, "@%.*s", (int)word.hosts_size, word.hosts);
-        }
-        return narrowed;
-}
-
-static bool has_guest(const struct tool *tool)
-{
-        _cleanup_members_ struct members *members = members_ask(tool->dlock);
-
-        for (size_t i = 0; members && i < members->count; i++)
-                if (members->all[i].link.guest)
-                        return true;
-        return false;
-}
-
-/* Returns whom the lock's own rule must admit, or "" if nothing is to be changed. */
-static const char *choose_users(const struct tool *tool, const char *lock, const struct reported_rule *covering)
-{
-        if (covering->name[0] == '\0')
-                return has_guest(tool) ? HOLD_USER_WITH_GUESTS : HOLD_USER;
-        if (strcmp(covering->name, lock) == 0)
-                return "";
-
-        const char *narrowed = narrow_to_hold_user(covering->who);
-
-        return strcmp(narrowed, covering->who) == 0 ? "" : narrowed;
+        return reservation_set_rule(tool->dlock, choose_timeout_ms(tool), lock, who).failure;
 }
 
 /* --- the steps of "add" and "remove" --- */
@@ -110,26 +42,24 @@ static bool warn_of_failure(const struct setup *setup, const char *failure)
         return false;
 }
 
+void protect_tell_of_rule(const char *lock)
+{
+        tool_warn("only root and services may take the lock %s now: \"dlockctl allow\" lists that rule", lock);
+}
+
 bool protect_lock(struct tool *tool, const struct setup *setup)
 {
-        struct reported_rule covering;
-
         if (tool_open(tool) != EXIT_YES)
                 return warn_of_failure(setup, "no node can be asked");
 
-        const char *failure = read_covering_rule(tool, setup->lock, &covering);
-        if (failure)
-                return warn_of_failure(setup, failure);
+        const struct reservation result =
+                reservation_make(tool->dlock, choose_timeout_ms(tool), setup->lock, HOLD_USER);
 
-        const char *who = choose_users(tool, setup->lock, &covering);
-        if (who[0] == '\0')
-                return false;
-
-        failure = set_rule(tool, setup->lock, who);
-        if (failure)
-                return warn_of_failure(setup, failure);
-        tool_warn("only root and services may take the lock %s now: \"dlockctl allow\" lists that rule", setup->lock);
-        return true;
+        if (result.failure)
+                return warn_of_failure(setup, result.failure);
+        if (result.has_set_rule)
+                protect_tell_of_rule(setup->lock);
+        return result.has_set_rule;
 }
 
 void protect_refuse_excluded_guest(const struct tool *tool, const struct setup *setup, const struct view *view)
@@ -141,7 +71,8 @@ void protect_refuse_excluded_guest(const struct tool *tool, const struct setup *
         if (!view->is_guest || read_covering_rule(tool, setup->lock, &rule) != NULL || rule.name[0] == '\0')
                 return;
         for (const char *who = rule.who; rule_take_word(&who, &word);)
-                if (admits_hold_user(&word) && rule_word_has_host(&word, view->here, /* is_guest= */ true))
+                if (reservation_word_admits(&word, HOLD_USER) &&
+                    rule_word_has_host(&word, view->here, /* is_guest= */ true))
                         return;
 
         for (char *rest = rule.who; rest;)

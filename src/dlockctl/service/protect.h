@@ -1,23 +1,23 @@
 /* protect.h - keeps other users from taking the lock of a service (ADD-ONS.md V30).
  *
  * Without a rule, any user can wait for that lock. When the service next stops or moves, the first waiter gets it, and
- * the service runs nowhere. So "service add" sets a rule that admits only the user of the hold units. No rule refuses
- * root. What becomes of the lock "shop/db" depends on the rule that covers it so far:
- *
- *   none                         it gets the rule "dlock-hold", or "dlock-hold@*" if the cluster has a guest
- *   shop/db: anybody             that stays, because an administrator has chosen it for this very lock
- *   shop/: dlock-hold            that suffices
- *   shop/: @web1 alice           it gets the rule "dlock-hold@web1", so that nobody gains a right
- *   shop/: alice                 that stays, and keeps the hold units out
+ * the service runs nowhere. So "service add" sets a rule that admits only the user of the hold units.
+ * report/reservation.h has the cases.
  *
  * The texts go to standard error. */
 #pragma once
 
 #include "view.h"
 
+#define HOLD_USER "dlock-hold"
+/* An upgrade waits this long for each service while the cluster is down. */
+#define PROTECT_ANSWER_MS 5000
+
 /* Sets the rule if one is needed, and then returns true. After a failure it only warns, because an upgrade must go on
  * while the cluster is down. */
 bool protect_lock(struct tool *tool, const struct setup *setup);
+/* Says that this lock has just got its rule. */
+void protect_tell_of_rule(const char *lock);
 /* Exits with advice if this host is a guest that the lock's rule does not admit. A guest cannot change rules. */
 void protect_refuse_excluded_guest(const struct tool *tool, const struct setup *setup, const struct view *view);
 /* For the last host that removes a service: removes the lock's rule if it is the one that protect_lock() sets by

@@ -1,6 +1,7 @@
 """dlock-reboot on a host without systemd: another systemctl tells how the host is, and writes down that it reboots."""
 import fcntl
 import hmac
+import json
 import os
 import re
 import shlex
@@ -56,6 +57,24 @@ def test_a_host_whose_turn_was_taken_away_does_not_reboot():
             give_back(cluster, token, "reboot")
             wait_until(lambda: host.has("reboots"), host.log)
             assert tool(cluster, "check", "reboot")[0] == 0
+
+
+@needs_root
+def test_the_reboot_lock_gets_a_rule_for_root_unless_it_has_its_own():
+    """V30"""
+    def rule_after_a_start():
+        run_to_its_end(host)
+        rules = map(json.loads, tool(cluster, "--json", "allow")[1].splitlines())
+        return [rule["who"] for rule in rules if rule["locks"] == "reboot"]
+
+    with Cluster(followers=0) as cluster:
+        host = Host(cluster)
+        assert rule_after_a_start() == [["root@*"]]
+        assert tool(cluster, "allow", "--yes", "reboot", "nobody")[0] == 0
+        assert rule_after_a_start() == [["nobody"]]
+        # A broader rule admits no guest, and so the new one does not either.
+        assert tool(cluster, "allow", "--remove", "reboot")[0] == tool(cluster, "allow", "--yes", "*", "nobody")[0] == 0
+        assert rule_after_a_start() == [["root"]]
 
 
 @needs_root

@@ -6,7 +6,6 @@ from lab import wait_until
 from test_guides import create, invite, section, type_in
 
 (ALLOW,) = section("dlock-rules", "DESCRIPTION")
-(KEEP_FOR_ROOT,) = section("dlock-reboot", "KEEP THE LOCK FOR ROOT")
 RUN = "dlockctl run deploy/shop -- true"
 HOLD = "dlock-hold@app.service"
 
@@ -51,7 +50,7 @@ def test_the_examples_of_rules(labs):
         0, "deploy/: only deploy, all users of web1 and all users of web2 may take these locks. "
            "1 other holder keeps its lock until it releases it.\n")
     db1.run("dlockctl allow deploy/ deploy '@web*'")
-    db1.run(KEEP_FOR_ROOT)
+    db1.run("dlockctl allow reboot 'root@*'")
     today = db1.out("date +%F").strip()
     assert says(web2, "dlockctl allow", "alice") == (0, "LOCKS     MAY BE TAKEN BY   SET BY\n"
                                                         f"deploy/   deploy, @web*     root@db1, {today}\n"

@@ -2,7 +2,7 @@
 import json
 
 import layer
-from dlock import REFUSED, install, one_host, three_hosts
+from dlock import NODES, PACKAGES, REFUSED, debs, install, one_host, three_hosts
 from lab import wait_until
 from services import (
     UNITS,
@@ -208,7 +208,8 @@ def nor_does_it_if_the_lock_has_a_rule_of_its_own(hosts):
     wait_until(lambda: "service stop" in b.unit(APP.hold, "StatusText") or started_since_boot(b), "its hold unit to find the stop")
     assert started_since_boot(b) == [] and a.is_active("app") and rules(c) == {"app": ["alice", "dlock-hold"]}
     c.run("dlockctl run --wait app true", user="alice")
-    b.run("dlockctl service remove app && dlockctl service start app && dlockctl allow --remove app")
+    assert "dlockctl service start app" in b.out("dlockctl service remove app")
+    assert "no host has taken it" in b.out("dlockctl allow --remove app; dlockctl service start app", check=False)
     assert not listed(a, APP) and a.is_active("app")
 
 
@@ -236,6 +237,37 @@ def test_other_users_cannot_take_the_lock_of_a_service(labs):
     a_host_that_was_down_starts_no_second_copy(hosts)
     nor_does_it_if_the_lock_has_a_rule_of_its_own(hosts)
     other_rules_are_respected(hosts[0])
+
+
+def test_holds_by_hand_and_reboots_have_their_rules_also_in_a_new_cluster(labs):
+    (a,) = labs.boot("a").hosts
+    a.install_debs(debs(names=[*PACKAGES, "dlock-reboot"]))
+    write_units([a], app=TRACED)
+    a.write(f"{UNITS}/dlock-hold@named.service.d/own.conf", '[Service]\nEnvironment=LOCK=other/name "OPTIONS=--also second"\n')
+    holds = {"by/hand": ["dlock-hold"], "other/name": ["dlock-hold"], "second": ["dlock-hold"], "reboot": ["root@*"]}
+
+    def wait_for_rules(expected):
+        wait_until(lambda: rules(a) == expected, f"the rules {expected}")
+
+    # They start before there is a cluster.
+    a.run("systemctl daemon-reload && systemctl enable --now --no-block dlock-hold@by-hand dlock-hold@named")
+    a.run(["systemctl", "start", *NODES])
+    wait_until(lambda: a.ok("dlockctl status --check"), "the test cluster")
+    wait_for_rules(holds)
+    for lock in holds:
+        refused(a, f"dlockctl lock --wait=1s {lock}", FORBIDDEN, "refused", user="alice")
+
+    # An upgrade reaches the holds that run already, and keeps the rule of an operator.
+    a.run("dlockctl allow --remove second && dlockctl allow by/hand alice dlock-hold")
+    install(a, "--reinstall")
+    wait_for_rules(holds | {"by/hand": ["alice", "dlock-hold"]})
+    wait_until(lambda: not a.out("systemctl list-units --plain --no-legend 'dlock-hold-rule@*'"), "these units to end")
+    assert rules(a)["by/hand"] == ["alice", "dlock-hold"]
+
+    add([a], APP)
+    a.run(["script", "-qec", f"dlockctl create {a.address}", "/dev/null"], stdin="y\n", bound=300)
+    assert rules(a).get("app") == ["dlock-hold"]
+    wait_for_rules(holds | {"app": ["dlock-hold"]})
 
 
 # --- V29 -------------------------------------------------------------------------------------------------------------

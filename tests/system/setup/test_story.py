@@ -360,7 +360,6 @@ def follow_reboot(story):
     type_in(first, "apt-get install -y ./build/deb/dlock-reboot_*.deb ./build/deb/libdlock0_*.deb")
     for host in others:
         type_in(host, "cd /root; apt-get install -y ./dlock-reboot_*.deb ./libdlock0_*.deb")
-    type_in(first, *section("dlock-reboot", "KEEP THE LOCK FOR ROOT"))
     write(first, "/etc/dlock/reboot.d/disk", *section("dlock-reboot", "WHEN A HOST IS HEALTHY"))
     type_in(first, "chmod +x /etc/dlock/reboot.d/disk; mount -t tmpfs tmpfs /srv")
     (now,) = section("dlock-reboot", "DESCRIPTION")
