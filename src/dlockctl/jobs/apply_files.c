@@ -8,6 +8,7 @@
 #include "dlockctl/host/job_units.h"
 #include "table/sudo.h"
 #include "env_file.h"
+#include "only_host.h"
 
 static size_t measure_variables(const struct crontab_variables *variables)
 {
@@ -53,7 +54,11 @@ static const char *parse_line(const struct job_options *options, struct crontab 
         /* Root looks at no path from the file of a table (ADD-ONS.md L59). */
         if (file->required && (options->table || options->user))
                 return "only an export requires files: expected no such line with --table or --user";
-        if (file->required && !file_may_exist(file->required))
+        if (file->next_host && (options->table || options->user)) {
+                file->next_host = nullptr;
+                return "only an export binds jobs to a host: expected no such line with --table or --user";
+        }
+        if (file->required && !file_may_exist(file->required) && !only_host_waives_requirement(file))
                 return phrase(
                         "this host lacks %s, so the next job would run without its variables. "
                         "Copy that file, or create it empty if the job needs none here",
@@ -110,6 +115,8 @@ bool apply_read_file(const struct tool *tool, const char *path, struct apply_pla
                 if (problem) {
                         tool_warn("%s: %s", place, problem);
                         is_valid = false;
+                } else if (only_host_skips(&file, &job)) {
+                        only_host_warn(&file, &job);
                 } else if (job.name) {
                         add_step(tool, &job, place, &plan->wanted);
                 } else if (file.table) {

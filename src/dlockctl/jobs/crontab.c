@@ -369,6 +369,8 @@ static const char *read_table(struct crontab *file, const char *name)
                 return "invalid table: expected " JOB_TABLE_EXPECTED;
 
         file->table = name;
+        file->table_host = file->next_host;
+        file->next_host = nullptr;
         file->zone = NULL;
         file->variables.count = 0;
         return NULL;
@@ -383,6 +385,29 @@ static const char *read_requirement(struct crontab *file, const char *path)
 
         file->required = path;
         return NULL;
+}
+
+static const char *read_only_host(struct crontab *file, const char *text)
+{
+        const char *host = crontab_take_word(&text);
+
+        if (host[0] == '\0' || text[0] != '\0')
+                return "invalid only: expected one host, as in: only web1";
+
+        file->next_host = host;
+        return nullptr;
+}
+
+static const char *read_job_with_host(struct crontab *file, const char *text, struct job_setup *job)
+{
+        const char *host = file->next_host;
+
+        file->next_host = nullptr;
+        if (host && file->table)
+                return "a host has a whole table or none of it: expected the line \"only\" before the line \"table\"";
+
+        job->only_host = file->table ? file->table_host : host;
+        return read_job(file, text, job);
 }
 
 const char *crontab_read_line(struct crontab *file, const char *text, struct job_setup *ret_job)
@@ -407,7 +432,9 @@ const char *crontab_read_line(struct crontab *file, const char *text, struct job
                 return read_table(file, trim_blanks(rest));
         if (strcmp(first_word, "require") == 0 && is_blank(line[strlen(first_word)]))
                 return read_requirement(file, trim_blanks(rest));
-        return read_job(file, line, ret_job);
+        if (strcmp(first_word, "only") == 0 && is_blank(line[strlen(first_word)]))
+                return read_only_host(file, trim_blanks(rest));
+        return read_job_with_host(file, line, ret_job);
 }
 
 const char *crontab_format(const struct crontab_variables *before, const struct job_setup *job)

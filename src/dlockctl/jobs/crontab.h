@@ -11,6 +11,7 @@
  *
  * An export also has the jobs of named tables. They follow a line such as "table shop", which ends all variables.
  * Before a job with variables in /etc/default, it has a line such as "require /etc/default/dlock-job-backup".
+ * A line such as "only web1" says that the next plain job, or the next table, belongs to that host (export/export.h).
  *
  * This module knows nothing of the host but its time zones, and never ends dlockctl. All strings that it makes are
  * phrases, which nobody frees (base/phrase.h). */
@@ -29,6 +30,8 @@ struct crontab {
         const char *zone;                   /* the value of the last line CRON_TZ=ZONE, or NULL */
         const char *table;                  /* the name in the last line "table NAME", or NULL */
         const char *required;               /* the path, if the last line was "require PATH"; or NULL */
+        const char *next_host;              /* of a line "only HOST" whose job or table is still to come; or NULL */
+        const char *table_host;             /* of such a line before the table; or NULL */
         struct crontab_variables variables; /* those that the lines so far have set */
 };
 

@@ -20,8 +20,9 @@ struct crontab_variables {
 
 struct job_setup {
         const char *name, *user;
-        const char *table;   /* NULL for a plain job. Otherwise the name begins with it, as in shop::bill */
-        uint32_t table_hash; /* of its user and command, as the installed service of a table has it; else 0 */
+        const char *table;     /* NULL for a plain job. Otherwise the name begins with it, as in shop::bill */
+        uint32_t table_hash;   /* of its user and command, as the installed service of a table has it; else 0 */
+        const char *only_host; /* in an export: the host to which the job or its table belongs; else NULL */
         struct calendar calendar;
         struct job_options options;
         struct crontab_variables variables;

@@ -63,7 +63,7 @@ def test_minutely_jobs_move_from_cron_and_change_host_by_host(labs):
     a.run("mv /etc/cron.d/site /root/")
     apply(a, first)
     for host in b, c:
-        apply(host, a.out("dlockctl job export"))
+        apply(host, a.out("dlockctl job export --share '*'"))
     minutes.pass_one("kept edited renamed deleted")
 
     second = first.replace("edited old", "edited new").replace("work-kept: ", "first: * * * * * root work inserted\nwork-kept: ")

@@ -70,7 +70,7 @@ def test_an_upgrade_hides_the_commands_of_1_10(labs) -> None:
     assert said.count("dlockctl: warning") == 1 and "read the command of bare, because a drop-in empties" in said, said
     assert slow.wait() == 0 and host.ok("dlockctl job run bare")
     assert not find_secret(host) and run_all(host) == SEEN
-    assert host.out("dlockctl job export | od -c") == exported
+    assert host.out("dlockctl job export --share '*' | od -c") == exported
     assert "is unchanged" in host.out(["sh", "-c", f"{SET_UP.splitlines()[1]} 2>&1"])
 
     host.run("apt-get -y purge dlockctl", bound=300)
