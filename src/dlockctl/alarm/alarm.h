@@ -36,3 +36,8 @@
 #define ALARM_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 /* A program that hangs must not keep the other hosts from sending the message. */
 #define ALARM_PROGRAM_MS 120000
+
+enum alarm_kind { ALARM_TO_ADDRESSES, ALARM_TO_URL, ALARM_OWN_PROGRAM };
+
+/* Says whether "alarm add" has set up this file of alarm.d, and what it sends to. A failure ends the command. */
+enum alarm_kind alarm_find_kind(const char *program);

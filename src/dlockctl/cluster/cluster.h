@@ -3,6 +3,7 @@
  *   to look          status.c, status_problems.c, members.c
  *   the first host   create.c
  *   to add a host    invite.c makes a code, and trial.c ends a test cluster. join/ uses the code
+ *                    export.c gives it the work of this host
  *   for operators    transfer.c, remove.c, leave.c, backup.c
  *   after a loss     rescue.c: see rescue_plan.h
  *   this client      whoami.c, forget_cluster.c

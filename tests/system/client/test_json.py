@@ -29,6 +29,7 @@ def collect_fields(a, b):
     ask(a, "job apply", "/root/site.jobs")
     for title, rest in (("alarm add", "mail"), ("alarm test", ""), ("alarm remove", "mail"), ("job run", "backup"), ("job pause", "backup"),
                         ("job resume", "backup"), ("job forget", "backup b"), ("job remove", "backup"), ("service", ""), ("drain", ""),
+                        ("service status", "app"), ("export", ""),
                         ("undrain", ""), ("service move", "app a"), ("service stop", "app"), ("service start", "app"), ("backup", "/root/backup")):
         ask(a, title, rest)
     ask(b, "service remove", "app")

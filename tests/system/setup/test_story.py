@@ -444,6 +444,7 @@ PAGES = (follow_readme, follow_cluster, follow_jobs, follow_alarms, follow_locks
 LEFT_OUT = {
     "THREE HOSTS": "its lines are those of the README",
     "A MAIL FOR EACH TAKE-OVER": "test_takeover_mail.py runs it with a mail server of its own",
+    "SET UP A NEW HOST": "test_export.py runs it for a reinstalled host",
     "UPGRADES IN TURN": "test_upgrade_in_turn.py runs it with an archive of its own",
     "A JOB BESIDE A SERVICE": "job/test_with_service.py runs it through faults",
     "FOLLOW A SERVICE": "job/test_with_service.py runs it with a replica",
