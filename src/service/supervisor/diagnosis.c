@@ -71,6 +71,18 @@ bool diagnose_never_started(struct systemd *systemd, const struct service_units 
         return names->has_address && is_off_since(systemd, &watched->all[WATCHED_ADDRESS], granted_at_ms);
 }
 
+/* Returns true if the start of another member pulls this one in. */
+static bool is_pulled_in(struct systemd *systemd, const struct units *members, const char *member)
+{
+        static const char *const properties[] = { "RequiredBy", "BoundBy", "WantedBy" };
+
+        for (size_t i = 0; i < ARRAY_SIZE(properties); i++)
+                FOREACH_LINE(other, unit_get(systemd, member, properties[i]))
+                        if (units_have(members, other))
+                                return true;
+        return false;
+}
+
 const struct unit *diagnose_cause(struct systemd *systemd, const struct units *members, const struct unit *dead,
                                   uint64_t started_at_ms)
 {
@@ -81,8 +93,11 @@ const struct unit *diagnose_cause(struct systemd *systemd, const struct units *m
                 const bool has_failed_since_start =
                         member->phase == UNIT_FAILED && unit_get_off_at_ms(systemd, member->name) >= started_at_ms;
 
+                /* A unit that no member needs, such as a job, has kept none from starting. */
+                if (!has_failed_since_start || !is_pulled_in(systemd, members, member->name))
+                        continue;
                 /* If the member is ordered after the dead unit, its failure is an effect, and not the cause. */
-                if (has_failed_since_start && !unit_has(systemd, member->name, "After", dead->name))
+                if (!unit_has(systemd, member->name, "After", dead->name))
                         return member;
         }
         return dead;

@@ -2,7 +2,8 @@
  *
  * The "group" has all units that may run only on the host with the lock. The "watched" units are those that must also
  * keep running there, so the supervisor restarts them. A mount or a oneshot task is not watched just because a watched
- * unit depends on it. */
+ * unit depends on it. Nor is a unit that only depends on the service: a broken application must not stop or move its
+ * healthy database (SAFETY.md V5). */
 #pragma once
 
 #include "service/group.h"
@@ -22,6 +23,8 @@ struct units {
         size_t count;
 };
 
+bool units_have(const struct units *units, const char *name);
+
 /* The places of two units in the list from watched_read(). The second applies only with has_address. */
 enum { WATCHED_SERVICE, WATCHED_ADDRESS };
 
@@ -40,7 +43,7 @@ void watched_read_group(struct systemd *systemd, const struct service_units *nam
  * - The service.
  * - Its address unit (dlock-address@), if it has one.
  * - Units that have PartOf= the service, if the service also wants or requires them.
- * - Enabled members of the group, except oneshot tasks.
+ * - Enabled members of the group that have PartOf= a watched unit, except oneshot tasks.
  * - Members of the group that a watched unit pulls in, except oneshot tasks and mounts. */
 void watched_read(struct systemd *systemd, const struct service_units *names, const struct units *members,
                   struct units *ret_watched);
