@@ -50,6 +50,21 @@ const char *gate_compose_head(const char *name)
                       name, name);
 }
 
+const char *gate_read_service(const char *unit)
+{
+        _cleanup_free_ char *text = nullptr;
+
+        if (file_read_text(gate_path(unit), &text) < 0)
+                return nullptr;
+        FOREACH_LINE(line, text) {
+                const char *service = text_after(line, "StopPropagatedFrom=" HOLD_UNIT_PREFIX);
+
+                if (service && unit_is_kind(service, ".service"))
+                        return phrase("%.*s", (int)(strlen(service) - strlen(".service")), service);
+        }
+        return nullptr;
+}
+
 /* Returns one line for each mount point that the unit needs, or "". Without them, systemd could skip a mount just
  * before this host gets the lock, and then start the unit without its disk (ADD-ONS.md V16). Members other than the
  * service get an assertion, because the supervisor would not notice that a condition has skipped them. */

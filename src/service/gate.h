@@ -32,6 +32,8 @@ const char *gate_compose_head(const char *name);
  * start on an empty directory. */
 const char *gate_complete(const char *name, const char *old_text, const char *planned_text);
 const char *gate_path(const char *unit);
+/* Returns the name of the service whose gate this unit has in a drop-in of its own, or nullptr. */
+const char *gate_read_service(const char *unit);
 
 /* systemd expands "%" in the values of a unit file, unless it is doubled. */
 const char *unit_double_percent_signs(const char *value);
