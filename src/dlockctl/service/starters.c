@@ -29,12 +29,18 @@ static bool may_start(struct systemd *systemd, const char *unit)
         return false;
 }
 
-/* Returns a unit outside the group that would start this member, or NULL. */
+/* A job counts even if it is a member. Its timer is not ours to disable, because the next deploy would undo that. */
+static bool is_foreign(const struct group *group, const char *unit)
+{
+        return unit_is_job(unit) || (!group_has(group, unit) && !unit_is_of_dlock(unit));
+}
+
+/* Returns a job or a unit outside the group that would start this member, or NULL. */
 static const char *find_starter(struct systemd *systemd, const struct group *group, const char *member)
 {
         for (size_t i = 0; i < ARRAY_SIZE(pulling_properties); i++)
                 FOREACH_LINE(other, unit_get(systemd, member, pulling_properties[i]))
-                        if (!group_has(group, other) && !text_after(other, "dlock-") && may_start(systemd, other))
+                        if (is_foreign(group, other) && may_start(systemd, other))
                                 return other;
         return NULL;
 }
@@ -75,6 +81,8 @@ struct starters starters_disable(const struct group *group)
         char *disabled = "";
 
         for (size_t i = 0; i < group->count; i++) {
+                if (unit_is_job(group->members[i]))
+                        continue;
                 if (must_disable_member(&systemd, group, i))
                         drop_ins_add(&enabled, group->members[i]);
                 FOREACH_LINE(trigger, unit_get(&systemd, group->members[i], "TriggeredBy"))

@@ -3,7 +3,8 @@
  *
  * The "group" of a service is the service with the units that move with it. Once their start conditions are deleted,
  * they no longer ask for the lock, so the next boot would start them beside another host. A "starter" is a unit outside
- * the group that would do so, such as multi-user.target, a socket, or another service with Wants=. */
+ * the group that would do so, such as multi-user.target, a socket, or another service with Wants=. A job with any
+ * such dependency is a starter too. */
 #pragma once
 
 #include "files.h"

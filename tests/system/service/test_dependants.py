@@ -53,3 +53,14 @@ def test_a_job_that_needs_the_disk_runs_only_on_the_holder(labs):
     a.run("dlockctl service move app b")
     wait_until(lambda: b.ok("test -e /srv/mirror"), "the new holder to make up for the run")
     wait_for_no_problem(hosts)
+
+
+def test_no_job_starts_a_removed_service(labs):
+    a, b, _ = set_up(labs)
+    for dependency in ("Wants", "Requires"):
+        add_mirror(b, f"{dependency}=app.service\nAfter=app.service")
+        add([a, b], APP)
+        assert "dlock-job-mirror.service would start it" in b.out("dlockctl service remove app")
+        b.run("systemctl start dlock-job-mirror")
+        assert not b.is_active("app") and not b.ok(["mountpoint", APP.mount])
+        assert a.is_active("app") and b.is_active("dlock-job-mirror.timer")
