@@ -4,9 +4,11 @@ from lab import wait_until
 from services import (
     UNITS,
     add,
+    holds_for,
     need_a_tmpfs,
     refused,
     wait_for_no_problem,
+    wait_for_problem,
     write_units,
 )
 from watcher import Service
@@ -64,3 +66,34 @@ def test_no_job_starts_a_removed_service(labs):
         b.run("systemctl start dlock-job-mirror")
         assert not b.is_active("app") and not b.ok(["mountpoint", APP.mount])
         assert a.is_active("app") and b.is_active("dlock-job-mirror.timer")
+
+
+def test_a_crashing_application_leaves_its_database_alone(labs):
+    a, _, _ = hosts = set_up(labs)
+    process = a.unit("app", "MainPID")
+    write_units([a], wiki="[Unit]\nRequires=app.service\nAfter=app.service\nStartLimitIntervalSec=0\n"
+                          f"[Service]\nExecStart=sh -c 'sleep 2; exit 1'\nRestart=always\nRestartSec=2\n{AT_BOOT}")
+    a.run("systemctl -q enable --now wiki")
+    wait_until(lambda: has_gate(a, "wiki"), "the application to get its gate")
+    enough = int(a.unit("wiki", "NRestarts")) + 6
+    wait_until(lambda: int(a.unit("wiki", "NRestarts")) >= enough or not a.is_active("app"), "six more crashes")
+    assert a.unit("app", "MainPID") == process
+    wait_for_no_problem(hosts)
+
+
+def test_a_person_decides_on_the_disk_of_a_dependant(labs):
+    a, b, c = hosts = set_up(labs)
+    for host in (a, b):
+        write_units([host], dump="[Unit]\nRequires=app.service\nRequiresMountsFor=/backup\n[Service]\nType=oneshot\nExecStart=true\n")
+        host.write(f"{UNITS}/dump.timer", "[Timer]\nOnCalendar=yearly\n")
+        host.run("echo 'tmpfs /backup tmpfs noauto,nofail 0 0' >>/etc/fstab && systemctl daemon-reload && systemctl start backup.mount dump.timer")
+    problem = wait_for_problem(c, "service-setup", "backup.mount on b is outside the group")
+    refused(b, problem["command"], NO, "dump.service needs backup.mount")
+    holds_for(8, lambda: b.ok("mountpoint /backup"), "the standby keeps its backup disk")
+    assert has_gate(b, "dump") and not has_gate(b, "backup.mount")
+
+    # One host is told that the disk is shared, and the other that it is local.
+    a.run("dlockctl service add app")
+    b.run("sed -i '/backup/s/noauto/x-systemd.automount/' /etc/fstab && systemctl daemon-reload")
+    wait_for_no_problem(hosts)
+    assert has_gate(a, "backup.mount") and not has_gate(b, "backup.mount")
