@@ -1,5 +1,6 @@
 /* dlock-gate - gives a gate to each unit that has joined the group of a service since "dlockctl service add"
- * (ADD-ONS.md V28). It runs as root, in dlock-gate@NAME.service.
+ * (ADD-ONS.md V28), and deletes that of a unit that has left it (group_leavers.h). It runs as root, in
+ * dlock-gate@NAME.service.
  *
  *   dlock-gate NAME
  *
@@ -10,16 +11,18 @@
  * Only systemd knows all these relations, because generators make some of them. It also knows a changed file only after
  * a reload or a boot. So this program runs early in each boot, when systemd has loaded the units, but has not started
  * any mount or ordinary service. systemd tests the conditions of a unit when its turn comes, so a gate still applies to
- * a start that is queued already. While the host runs, the supervisor starts this program when it sees a new member. */
+ * a start that is queued already. While the host runs, the supervisor starts this program when it sees such a unit. */
 #include <errno.h>
 #include <libgen.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/diag.h"
 #include "base/os/file.h"
 #include "base/phrase.h"
 #include "gate.h"
+#include "group_leavers.h"
 
 /* How long to wait for each answer of systemd, which is busy during a boot. */
 #define SYSTEMD_MS 60000
@@ -51,6 +54,32 @@ static int complete_gate(const char *name, const struct gate *gate)
         return 1;
 }
 
+static int delete_gate(const char *name, const char *unit)
+{
+        const char *path = gate_path(unit);
+
+        if (unlink(path) < 0)
+                return errno == ENOENT ? 0 : -errno;
+        /* This fails if the administrator has other drop-ins there. */
+        (void)rmdir(dirname(phrase("%s", path)));
+        diag_notice("%s is no longer in the group of %s, and may start on any host", unit, name);
+        return 0;
+}
+
+/* Returns an exit status. */
+static int delete_gates(const char *name, char *units)
+{
+        FOREACH_LINE(unit, units) {
+                const int r = delete_gate(name, unit);
+
+                if (r < 0) {
+                        diag_error("cannot delete %s: %s", gate_path(unit), strerror(-r));
+                        return EXIT_FAILURE;
+                }
+        }
+        return EXIT_SUCCESS;
+}
+
 /* A mount pulls the guard of the disks in when it starts. One that was mounted before it got its gate has not done so.
  * On a standby, the guard's own condition skips this start. */
 static void start_guard_if_mounted(struct systemd *systemd, const char *name, const struct gates *gates)
@@ -75,8 +104,9 @@ static int complete_group(struct systemd *systemd, const char *name)
         group_find(systemd, phrase("%s.service", name), &group);
 
         const struct gates gates = gates_plan(systemd, name, &group, has_address);
+        char *leavers = group_list_leavers(systemd, &group);
         /* An earlier run may have ended between its writes and its reload. */
-        bool must_reload = group_find_newcomer(systemd, &group)[0] != '\0';
+        bool must_reload = group_find_newcomer(systemd, &group)[0] != '\0' || leavers[0] != '\0';
         int status = EXIT_SUCCESS;
 
         if (systemd->error)
@@ -91,6 +121,9 @@ static int complete_group(struct systemd *systemd, const char *name)
                         status = EXIT_FAILURE;
                 }
         }
+        /* An instance that stays in the group may need its new gate before that of its template goes. */
+        if (status == EXIT_SUCCESS)
+                status = delete_gates(name, leavers);
         if (must_reload) {
                 systemd_reload(systemd);
                 start_guard_if_mounted(systemd, name, &gates);

@@ -22,6 +22,7 @@ struct add_plan {
         struct group group;               /* its first member is the service; it is empty without systemd */
         struct drop_ins gated;            /* the units and templates that get a gate */
         const char *gates[2 * GROUP_MAX]; /* gates[i] is the drop-in for gated.units[i] */
+        const char *leavers;              /* the units and templates that lose their gates, one in each line */
         const char *parts[PARTS];         /* the drop-in for each part from PART_HOLD on, or "" if it gets none */
         const char *check;                /* the command of --check, or ""; --again does not use this */
 };

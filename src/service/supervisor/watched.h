@@ -3,7 +3,7 @@
  * The "group" has all units that may run only on the host with the lock. The "watched" units are those that must also
  * keep running there, so the supervisor restarts them. A mount or a oneshot task is not watched just because a watched
  * unit depends on it. Nor is a unit that only depends on the service: a broken application must not stop or move its
- * healthy database (SAFETY.md V5). */
+ * healthy database (ADD-ONS.md V5). */
 #pragma once
 
 #include "service/group.h"

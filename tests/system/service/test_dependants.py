@@ -97,3 +97,33 @@ def test_a_person_decides_on_the_disk_of_a_dependant(labs):
     b.run("sed -i '/backup/s/noauto/x-systemd.automount/' /etc/fstab && systemctl daemon-reload")
     wait_for_no_problem(hosts)
     assert has_gate(a, "backup.mount") and not has_gate(b, "backup.mount")
+
+
+def test_a_unit_is_free_once_it_only_wants_the_service(labs):
+    a, b, _ = hosts = set_up(labs)
+    wiki = "[Unit]\n{}=app.service\nAfter=app.service\n" + SLEEPS + AT_BOOT
+    write_units([a, b], wiki=wiki.format("Requires"))
+    for host in (a, b):
+        host.run("systemctl -q enable wiki")
+        wait_until(lambda host=host: has_gate(host, "wiki"), "the unit to get its gate")
+
+    write_units([b], wiki=wiki.format("Wants"))
+    b.run("systemctl daemon-reload")
+    wait_until(lambda: not has_gate(b, "wiki"), "the supervisor to free the unit")
+    b.run("systemctl start wiki")
+    assert b.is_active("wiki") and not b.is_active("app")
+
+    a.run(f"systemctl stop {APP.supervisor}")
+    write_units([a], wiki=wiki.format("Wants"))
+    assert "wiki.service is no longer in the group" in a.run("systemctl daemon-reload && dlockctl service add --again app").stderr
+    assert not has_gate(a, "wiki")
+    a.run(f"systemctl start {APP.supervisor}")
+    wait_for_no_problem(hosts)
+
+
+def test_a_job_keeps_its_gate_when_its_disk_vanishes(labs):
+    _, b, _ = set_up(labs)
+    add_mirror(b, f"RequiresMountsFor={APP.mount}")
+    wait_until(lambda: has_gate(b, "dlock-job-mirror"), "the job to get its gate")
+    b.run("sed -i /srv.files/d /etc/fstab && systemctl daemon-reload && systemctl start dlock-gate@app && dlockctl service add --again app")
+    assert has_gate(b, "dlock-job-mirror")
