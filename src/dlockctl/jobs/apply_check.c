@@ -9,9 +9,10 @@
 #include "base/text.h"
 #include "dlockctl/host/program.h"
 #include "exec_words.h"
-#include "shell.h"
+#include "dlockctl/syntax/shell.h"
 #include "table/sudo.h"
 #include "variables.h"
+#include "dlockctl/syntax/quotes.h"
 
 #define DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
@@ -151,7 +152,7 @@ static const char *guess_full_path(const struct job_setup *installed, const char
 static bool matches_with_full_path(const struct job_setup *installed, const struct job_setup *wanted)
 {
         const char *arguments = wanted->line;
-        const char *program = crontab_take_word(&arguments);
+        const char *program = quotes_take_word(&arguments);
         const char *job_path = get_variable(wanted, "PATH", DEFAULT_PATH);
         char found[PATH_MAX];
         char *full_line;

@@ -16,7 +16,8 @@
 #include "env_file.h"
 #include "exec_words.h"
 #include "unit_file.h"
-#include "variables_file.h"
+#include "dlockctl/syntax/variables_file.h"
+#include "dlockctl/syntax/quotes.h"
 
 /* systemd takes the path for a pattern, and would drop a backslash. No unit has a "+" in its name. */
 static const char *format_prefix(const char *job_name)
@@ -43,13 +44,13 @@ const char *command_file_compose(const struct job_setup *setup)
         char *value = "";
 
         for (const char *words = setup->exec_words; *words != '\0';)
-                phrase_join(&value, " ", env_file_quote(exec_words_take(&words)));
+                phrase_join(&value, " ", quotes_enclose(exec_words_take(&words)));
 
         if (variables_file_is_utf8(value))
-                return phrase("%s" JOB_UNIT_COMMAND "=%s\n", header, env_file_quote(value));
+                return phrase("%s" JOB_UNIT_COMMAND "=%s\n", header, quotes_enclose(value));
         /* The empty variable keeps systemd from logging that it is not set. */
         return phrase("%s" JOB_UNIT_ESCAPED_COMMAND "=%s\n" JOB_UNIT_COMMAND "=\n", header,
-                      env_file_quote(setup->exec_words));
+                      quotes_enclose(setup->exec_words));
 }
 
 void command_file_write(const struct job_setup *setup)
@@ -91,7 +92,7 @@ static const char *find_value(const char *text, const char *name)
                 return NULL;
 
         const char *quoted = phrase("%.*s", (int)(end - quote), quote);
-        return crontab_take_word(&quoted);
+        return quotes_take_word(&quoted);
 }
 
 int command_file_read(const char *path, const char **ret_exec_words)
@@ -114,7 +115,7 @@ int command_file_read(const char *path, const char **ret_exec_words)
 
         char *words = "";
         while (*value != '\0')
-                phrase_join(&words, " ", exec_words_quote(crontab_take_word(&value)));
+                phrase_join(&words, " ", exec_words_quote(quotes_take_word(&value)));
         *ret_exec_words = words;
         return 0;
 }

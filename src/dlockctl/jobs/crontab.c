@@ -13,9 +13,10 @@
 #include "base/text.h"
 #include "command.h"
 #include "format/job_unit.h"
-#include "shell.h"
+#include "dlockctl/syntax/shell.h"
 #include "variables.h"
 #include "dlockctl/jobs/with.h"
+#include "dlockctl/syntax/quotes.h"
 
 #define BLANKS " \t"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
@@ -66,37 +67,6 @@ static const char *trim_blanks(const char *text)
                 length--;
 
         return phrase("%.*s", (int)length, begin);
-}
-
-char *crontab_take_word(const char **text)
-{
-        /* Each deploy reads the variables of all tables with this, so phrase_add() for each byte would be too slow. */
-        _cleanup_free_ char *word = alloc_zeroed(strlen(*text) + 1, 1);
-        size_t length = 0;
-        char open_quote = '\0';
-        const char *at;
-
-        for (at = skip_blanks(*text); *at != '\0'; at++) {
-                const bool is_quoted = open_quote != '\0';
-                const bool escapes_next = at[0] == '\\' && at[1] != '\0' && open_quote != '\'';
-
-                if (!is_quoted && is_blank(*at))
-                        break;
-
-                if (escapes_next) {
-                        at++;
-                        word[length++] = *at;
-                } else if (*at == open_quote) {
-                        open_quote = '\0';
-                } else if (!is_quoted && is_quote(*at)) {
-                        open_quote = *at;
-                } else {
-                        word[length++] = *at;
-                }
-        }
-
-        *text = skip_blanks(at);
-        return phrase("%s", word);
 }
 
 /* --- variables --- */
@@ -274,17 +244,17 @@ struct schedule_words {
 
 static struct schedule_words take_schedule(const struct crontab *file, const char **text)
 {
-        char *times = crontab_take_word(text);
+        char *times = quotes_take_word(text);
         const char *zone = text_after(times, CALENDAR_ZONE_WORD);
 
         if (zone)
-                times = crontab_take_word(text);
+                times = quotes_take_word(text);
         else
                 zone = file->zone;
 
         if (times[0] != '@')
                 for (int field = 1; field < CALENDAR_FIELDS; field++)
-                        phrase_add(&times, " %s", crontab_take_word(text));
+                        phrase_add(&times, " %s", quotes_take_word(text));
 
         return (struct schedule_words){ .zone = zone, .times = times };
 }
@@ -325,9 +295,9 @@ static const char *read_work(const struct crontab *file, const char *text, struc
 {
         job->user = file->user;
         if (!job->user)
-                job->user = crontab_take_word(&text);
+                job->user = quotes_take_word(&text);
 
-        const char *problem = job_read_options(&text, crontab_take_word, &job->options);
+        const char *problem = job_read_options(&text, quotes_take_word, &job->options);
         if (!problem)
                 problem = with_check_length(&job->calendar, job->options.with);
         if (problem)
@@ -338,7 +308,7 @@ static const char *read_work(const struct crontab *file, const char *text, struc
 
 static const char *read_job(const struct crontab *file, const char *text, struct job_setup *job)
 {
-        const char *label = crontab_take_word(&text);
+        const char *label = quotes_take_word(&text);
         const struct schedule_words schedule = take_schedule(file, &text);
         const char *name = NULL;
 
@@ -389,7 +359,7 @@ static const char *read_requirement(struct crontab *file, const char *path)
 
 static const char *read_only_host(struct crontab *file, const char *text)
 {
-        const char *host = crontab_take_word(&text);
+        const char *host = quotes_take_word(&text);
 
         if (host[0] == '\0' || text[0] != '\0')
                 return "invalid only: expected one host, as in: only web1";

@@ -43,9 +43,5 @@ const char *crontab_next_line(struct crontab *file);
  * wrong, ret_job->user and ret_job->line are still set. */
 const char *crontab_read_line(struct crontab *file, const char *text, struct job_setup *ret_job);
 
-/* Returns the first word of *text, or "" at its end, and moves *text to the next word. It removes quotes and
- * backslashes as a shell does. */
-char *crontab_take_word(const char **text);
-
 /* Returns the lines that change the variables from those before to those of the job, and then the line of the job. */
 const char *crontab_format(const struct crontab_variables *before, const struct job_setup *job);

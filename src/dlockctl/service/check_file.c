@@ -10,8 +10,8 @@
 
 #include "base/os/file.h"
 #include "base/text.h"
-#include "dlockctl/jobs/env_file.h"
 #include "service.h"
+#include "dlockctl/syntax/quotes.h"
 
 #define FILE_HEAD SERVICE_HEAD "CHECK="
 /* The line of the drop-in up to 1.11.0. */
@@ -51,7 +51,7 @@ bool check_file_is_set_in(const struct setup *setup, const char *drop_in)
 
 static const char *compose(const char *command)
 {
-        return phrase(FILE_HEAD "%s\n", env_file_quote(command));
+        return phrase(FILE_HEAD "%s\n", quotes_enclose(command));
 }
 
 static const char *read_private_command(const struct setup *setup)
@@ -67,7 +67,7 @@ static const char *read_private_command(const struct setup *setup)
         /* Cut off the end of the last line, which would become a part of the word. */
         const char *value = text_after(text, FILE_HEAD) ?: "\n";
         const char *quoted = phrase("%.*s", (int)strlen(value) - 1, value);
-        const char *command = crontab_take_word(&quoted);
+        const char *command = quotes_take_word(&quoted);
 
         if (strcmp(compose(command), text) != 0)
                 tool_die(EXIT_USAGE, "%s is not as dlock has written it: %s", path, advice);

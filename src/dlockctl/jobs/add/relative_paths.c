@@ -8,7 +8,7 @@
 
 #include "base/text.h"
 #include "dlockctl/host/program.h"
-#include "dlockctl/jobs/shell.h"
+#include "dlockctl/syntax/shell.h"
 #include "dlockctl/suggest.h"
 #include "dlockctl/tool.h"
 #include "correction.h"

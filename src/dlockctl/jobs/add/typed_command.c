@@ -10,7 +10,7 @@
 #include "base/os/search.h"
 #include "base/text.h"
 #include "dlockctl/host/program.h"
-#include "dlockctl/jobs/shell.h"
+#include "dlockctl/syntax/shell.h"
 #include "dlockctl/tool.h"
 #include "correction.h"
 #include "relative_paths.h"

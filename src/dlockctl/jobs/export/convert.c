@@ -1,6 +1,6 @@
 /* convert.c - goes through the crontab twice: first to find its jobs, and then to print it with their names.
  *
- * It refuses no line, because "job apply" checks the result. crontab_take_word() returns the next word of a text, and
+ * It refuses no line, because "job apply" checks the result. quotes_take_word() returns the next word of a text, and
  * moves the text on. Nobody frees such a word, a line, or a string from phrase(). */
 #include "convert.h"
 
@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "dlockctl/jobs/cron.h"
 #include "names.h"
+#include "dlockctl/syntax/quotes.h"
 
 /* --- the parts of a line --- */
 
@@ -25,7 +26,7 @@ enum line_kind {
 
 static enum line_kind classify_line(const char *line)
 {
-        const char *first = crontab_take_word(&line);
+        const char *first = quotes_take_word(&line);
         const char *colon = strrchr(first, ':');
         const bool may_be_schedule = isdigit((unsigned char)first[0]) || first[0] == '*' || first[0] == '@';
 
@@ -41,7 +42,7 @@ static enum line_kind classify_line(const char *line)
 /* Returns the word before the colon of a named job. */
 static const char *name_in(const char *line)
 {
-        const char *label = crontab_take_word(&line);
+        const char *label = quotes_take_word(&line);
 
         return phrase("%.*s", (int)strlen(label) - 1, label);
 }
@@ -50,14 +51,14 @@ static const char *name_in(const char *line)
 static const char *skip_schedule(const char *line)
 {
         if (classify_line(line) == LINE_NAMED_JOB)
-                (void)crontab_take_word(&line);
+                (void)quotes_take_word(&line);
         if (text_after(line, CALENDAR_ZONE_WORD))
-                (void)crontab_take_word(&line);
+                (void)quotes_take_word(&line);
 
-        const char *first = crontab_take_word(&line);
+        const char *first = quotes_take_word(&line);
         if (first[0] != '@')
                 for (int field = 1; field < CALENDAR_FIELDS; field++)
-                        (void)crontab_take_word(&line);
+                        (void)quotes_take_word(&line);
 
         return line;
 }
@@ -68,7 +69,7 @@ static const char *find_command(const char *line, const struct job_options *opti
         const char *after_schedule = skip_schedule(line);
         const char *after_user = after_schedule;
 
-        if (!options->user && getpwnam(crontab_take_word(&after_user)))
+        if (!options->user && getpwnam(quotes_take_word(&after_user)))
                 return after_user;
         return after_schedule;
 }

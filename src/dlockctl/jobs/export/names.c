@@ -1,6 +1,6 @@
 /* names.c - makes the candidates of each job, and chooses among them.
  *
- * crontab_take_word() returns the next word of a text, and moves the text on. Nobody frees such a word, or a
+ * quotes_take_word() returns the next word of a text, and moves the text on. Nobody frees such a word, or a
  * string from phrase(). */
 #include "names.h"
 
@@ -13,6 +13,7 @@
 #include "base/hash.h"
 #include "base/text.h"
 #include "dlockctl/jobs/cron.h"
+#include "dlockctl/syntax/quotes.h"
 
 #define SUGGESTION_BYTES 40U
 #define COMMAND_SEPARATORS "&|;(){}"
@@ -59,7 +60,7 @@ struct work {
 static struct work find_work_in_command(const char *command)
 {
         while (command[0] != '\0') {
-                const char *word = crontab_take_word(&command);
+                const char *word = quotes_take_word(&command);
                 const enum word_kind kind = classify_word(word);
 
                 if (kind == WORD_PREPARATION)
@@ -116,7 +117,7 @@ static const char *name_with_subcommands(struct work work)
         char *words = phrase("%s", work.program);
 
         while (strlen(words) < SUGGESTION_BYTES) {
-                const char *word = crontab_take_word(&work.arguments);
+                const char *word = quotes_take_word(&work.arguments);
                 const bool is_plain = word[strspn(word, CRON_NAME_LETTERS ":.")] == '\0';
 
                 if (!isalnum((unsigned char)word[0]) || !is_plain)
@@ -133,7 +134,7 @@ static uint32_t hash_words(const char *line)
         uint32_t hash = 0;
 
         while (line[0] != '\0')
-                hash = hash_text(hash, crontab_take_word(&line));
+                hash = hash_text(hash, quotes_take_word(&line));
 
         return hash;
 }
