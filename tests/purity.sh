@@ -4,14 +4,14 @@
 # And some libraries are used in one place only.
 set -eu
 build=${BUILD:-build}
-allowed='__assert_fail abort free bcmp memcmp memmem memcpy memmove memset snprintf __snprintf_chk strcmp strlen strncmp strcpy strcspn strspn
-__memcpy_chk __memmove_chk __memset_chk __strcpy_chk __stack_chk_fail qsort bsearch _GLOBAL_OFFSET_TABLE_
+allowed='__assert_fail abort free bcmp memcmp memmem memcpy memmove memset snprintf __snprintf_chk strcmp strlen strncmp stpcpy strcpy strcspn memchr strspn
+__memcpy_chk __memmove_chk __memset_chk __stpcpy_chk __strcpy_chk __stack_chk_fail qsort bsearch _GLOBAL_OFFSET_TABLE_
 client_id_is_transient client_id_matches hold_unit_parse'
 failed=0
 
 # What the rooms define themselves; of base only what is as pure as they are.
 own=$(nm --defined-only -g "$build"/lib/lock.a "$build"/lib/raft.a "$build"/lib/replica.a | awk 'NF == 3 { print $3 }')
-base=$(for file in alloc bytes codec digest due event_detail fields hash holder id128 name parse principal requester rule spares voucher; do
+base=$(for file in alloc bytes codec digest due event_detail fields hash holder id128 line name needs parse principal requester rule spares text voucher; do
         nm --defined-only -g "$build/obj/base/$file.o" "$build/obj/format/$file.o" 2>/dev/null || true
 done | awk 'NF == 3 { print $3 }')
 for room in lock raft replica; do
@@ -28,8 +28,8 @@ for symbol in $(for archive in "$build"/lib/*.a; do nm --defined-only -g "$archi
         failed=$((failed + 1))
 done
 
-for file in $(grep -rlE '#include "(config|dlockd|libdlock|lock|net|peer|raft|replica|store|wire)/' src/dlockctl src/report); do
-        echo "purity: $file uses a room, but may use only dlock.h, base/, format/ and report/"
+for file in $(grep -rlP '#include "(config|dlockd|libdlock(?!/private\.h)|lock|net|peer|raft|replica|store|wire)/' src/dlockctl src/report); do
+        echo "purity: $file uses a room, but may use only dlock.h, libdlock/private.h, base/, format/ and report/"
         failed=$((failed + 1))
 done
 
@@ -47,7 +47,7 @@ layers='cluster run
 jobs
 alarm hold locks service top watch
 lease
-host
+host syntax
 .'
 # The list of commands, tool_request(), the fork into the cgroup of a run, and the jobs that follow a removed service.
 upwards='^(command.o [a-z_]+_command|tool.o waiting_ask|lease/spawn.o cgroup_fork|service/remove.o with_warn_of_jobs)$'

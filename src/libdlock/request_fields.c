@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/os/clock.h"
+#include "format/needs.h"
 #include "libdlock/internal.h"
 #include "libdlock/request_lease.h"
 
@@ -70,6 +71,21 @@ static int set_rule(struct dlock *dlock, const struct dlock_request *asked, stru
         return set_lock(dlock, asked, request);
 }
 
+static int set_needs(struct dlock *dlock, const struct dlock_request *asked, struct request *request)
+{
+        const size_t size = asked->note ? strlen(asked->note) : 0;
+        struct needs_record record;
+
+        if (!needs_record_parse((const uint8_t *)asked->note, size, &record))
+                return set_error(dlock, -EINVAL, "invalid record of what a service or a job uses");
+        /* As for a rule, the copy is in holder_bytes. */
+        bytes_put(&request->holder_bytes, asked->note, size);
+        request->needs = request->holder_bytes.data;
+        request->needs_size = size;
+        request->token = asked->token;
+        return set_lock(dlock, asked, request);
+}
+
 static int set_user(struct dlock *dlock, const char *text, struct request *request)
 {
         if (!text || !principal_set(&request->user, text, strnlen(text, LIMIT_PRINCIPAL_BYTES + 1)))
@@ -110,6 +126,8 @@ static int set_operand(struct dlock *dlock, const struct dlock_request *asked, s
                 return set_optional_name(dlock, &request->name, asked->lock, "prefix of lock names");
         case OPERAND_RULE:
                 return set_rule(dlock, asked, request);
+        case OPERAND_NEEDS:
+                return set_needs(dlock, asked, request);
         case OPERAND_NODE:
                 return set_node(dlock, request->node, asked->node);
         case OPERAND_NODE_OR_NONE:

@@ -49,7 +49,7 @@ enum lock_change_kind {
         LOCK_CHANGE_REMOVE_JOB = 23,
         /* The fixed lease ends ttl_ms after this entry. */
         LOCK_CHANGE_EXTEND = 24,
-        /* 25 and 26 are LOCK_ROLL_CALL_ENTRY and LOCK_RENEWALS_ENTRY. */
+        /* 25 to 27 are LOCK_ROLL_CALL_ENTRY, LOCK_RENEWALS_ENTRY and LOCK_NEEDS_ENTRY. */
 };
 
 /* The kind of an entry that sets a rule. Its body is a struct lock_rule, and not a change. */
@@ -57,6 +57,8 @@ enum lock_change_kind {
 /* The kinds of the two entries in roll_call.h. They are no changes either. */
 #define LOCK_ROLL_CALL_ENTRY 25
 #define LOCK_RENEWALS_ENTRY 26
+/* The kind of the entry in needs.h, which needs LEVEL_NEEDS. */
+#define LOCK_NEEDS_ENTRY 27
 
 /* A request that becomes no change: the session shall last for its time to live from now on. */
 #define LOCK_RENEW ((enum lock_change_kind)64)

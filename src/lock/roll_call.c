@@ -42,6 +42,7 @@ struct roll_call_record *lock_table_add_roll_call(struct lock_table *table, uint
         struct roll_call_record *call = alloc_zeroed(1, sizeof(*call));
 
         call->record.kind = LOCK_IMAGE_PROMISE;
+        call->promise_kind = PROMISE_ROLL_CALL;
         call->index = index;
         call->cluster_ms = cluster_ms;
         if (RB_INSERT(roll_call_tree, &table->roll_calls, call)) {

@@ -104,6 +104,7 @@ struct lock_table *lock_table_new(void)
         RB_INIT(&table->clients);
         RB_INIT(&table->sessions);
         RB_INIT(&table->roll_calls);
+        RB_INIT(&table->needs);
         RB_INIT(&table->waiters);
         RB_INIT(&table->queues);
         TAILQ_INIT(&table->held_up);
@@ -134,6 +135,7 @@ struct lock_table *lock_table_free(struct lock_table *table)
         if (!table)
                 return NULL;
         lock_table_forget_roll_calls(table);
+        lock_table_forget_needs(table);
         /* What is deleted but still dirty is in no tree any more. */
         while ((record = lock_table_take_dirty(table)))
                 if (record->deleted)

@@ -215,6 +215,9 @@ void replica_find_host(const struct replica *replica, uint64_t node, struct lock
 enum admin_outcome replica_set_rule(struct replica *replica, uint64_t node, const struct admin_request *request,
                                     uint64_t *index);
 
+/* needs.c: the leader's part of ADMIN_NEEDS, with the same contract. */
+enum admin_outcome replica_set_needs(struct replica *replica, const struct admin_request *request, uint64_t *index);
+
 /* admission.c */
 void replica_tell_key(struct replica *replica);
 void replica_key_message(struct replica *replica, uint64_t node, const struct digest *key);

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "format/needs.h"
 #include "wire/internal.h"
 
 enum { REQUIRED = false, MAY_BE_EMPTY = true }; /* for names and client ids */
@@ -336,6 +337,13 @@ static void code_rule(struct codec codec, struct wire_request *request)
         codec_check(codec, strlen(who) == request->who_size && rule_who_is_valid(who));
 }
 
+static void code_needs(struct codec codec, struct wire_request *request)
+{
+        codec_lock_name(codec, REQUIRED, &request->name);
+        codec_u64(codec, &request->token);
+        needs_record_code(codec, &request->needs, &request->needs_size);
+}
+
 /* --- the table --- */
 
 struct request_format {
@@ -388,6 +396,7 @@ static const struct request_format formats[] = {
         [WIRE_PREVIEW]       = { WIRE_PIECE,   code_rule },
         [WIRE_TEST_RULE]     = { WIRE_RESULT,  code_read_one },
         [WIRE_SET_RULE]      = { WIRE_RESULT,  code_rule },
+        [WIRE_SET_NEEDS]     = { WIRE_RESULT,  code_needs },
 
         [WIRE_REPORT_FIRST ... WIRE_REPORT_LAST] = { WIRE_PIECE, code_report },
 };

@@ -1,6 +1,7 @@
 /* hash.c - equal lock tables have equal hashes: all that decides how they go on. */
 #include <string.h>
 
+#include "lock/needs.h"
 #include "lock/record.h"
 #include "lock/roll_call.h"
 #include "sim.h"
@@ -32,6 +33,24 @@ static uint64_t mix_session(uint64_t hash, const struct session_record *session)
         return mix(mix(hash, session->cluster_ms), session->wall_ms);
 }
 
+static uint64_t mix_needs_record(uint64_t hash, const struct lock_needs_view *view)
+{
+        hash = mix_text(mix_text(hash, view->host, strlen(view->host)), view->names, strlen(view->names));
+        return mix(mix(mix(hash, view->edition), view->names_index), view->age_ms);
+}
+
+static uint64_t mix_needs(uint64_t hash, const struct lock_table *table)
+{
+        const struct lock_name lock = SIM_NEEDS_LOCK;
+        struct lock_needs_view view;
+
+        if (lock_table_find_needs(table, &lock, "", &view))
+                hash = mix_needs_record(hash, &view);
+        for (view.host = ""; lock_table_next_host_needs(table, &lock, view.host, &view);)
+                hash = mix_needs_record(hash, &view);
+        return hash;
+}
+
 uint64_t table_hash(const struct lock_table *table)
 {
         const struct client_record *client = NULL;
@@ -40,7 +59,7 @@ uint64_t table_hash(const struct lock_table *table)
         struct delay_record *delay = NULL;
         struct lock_view lock = { .name = "" };
         struct lock_session_view session = { .id = 0 };
-        uint64_t hash = 1;
+        uint64_t hash = mix_needs(1, table);
 
         while (lock_table_next(table, "", 0, lock.name, lock.name_size, lock.token, &lock)) {
                 hash = mix_text(hash, lock.name, lock.name_size);

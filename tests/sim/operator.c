@@ -160,6 +160,7 @@ void operator_next(struct sim *sim)
         renew_removed(sim);
         let_in(sim);
         rules_next(sim);
+        needs_next(sim);
         sim_at(sim, sim->now + sim_between(sim, 50, sim->faults ? 1500 : 300) * MS, EVENT_OPERATOR, 0, 0, 0, NULL);
         if (sim->wish.asked && sim->now > sim->wish.until)
                 sim->wish.asked = false;

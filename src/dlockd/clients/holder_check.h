@@ -4,8 +4,13 @@
  * unit. A local client could use it to pose as a user of another host. So the node writes its own host there. */
 #pragma once
 
+#include <sys/types.h>
+
 struct connection;
 struct wire_request;
+
+/* Returns true for the user that runs the units dlock-hold@ on this host. It owns HOLD_UNIT_DIRECTORY. */
+bool holder_check_is_user_of_holds(uid_t uid);
 
 /* Replaces request->holder. The new holder is in a buffer that all connections share, so it is valid only until the
  * node takes the next request. */

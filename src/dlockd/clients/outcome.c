@@ -100,6 +100,10 @@ static const struct reply admins[] = {
         [ADMIN_NO_SUCH_RULE] = { WIRE_NO, DLOCK_CAUSE_NOT_FOUND, "" },
         [ADMIN_TOO_MANY_RULES] = { WIRE_REJECTED, DLOCK_CAUSE_LIMIT,
                                    "the cluster has 256 rules, which is the limit: remove one first" },
+        [ADMIN_NOT_HOLDER] = { WIRE_NO, DLOCK_CAUSE_NOT_FOUND, "" },
+        [ADMIN_TOO_MANY_NEEDS] = { WIRE_REJECTED, DLOCK_CAUSE_LIMIT,
+                                   "the cluster has 131,072 records of what jobs and services use, which is the limit: "
+                                   "remove some jobs first" },
         [ADMIN_NOT_LEADER] = { WIRE_UNKNOWN, DLOCK_CAUSE_NONE, "no leader in time" },
 };
 

@@ -33,6 +33,8 @@ static void write_request(enum wire_type type)
         request.holder = holder_of("why");
         request.token = 1;
         request.invite_ms = 1000;
+        request.needs = (const uint8_t *)"work\tdb\t0\t";
+        request.needs_size = strlen((const char *)request.needs);
         ck_assert(principal_set(&request.user, "uid:1", strlen("uid:1")));
         bytes_clear(&out);
         wire_write_request(&out, &request);
@@ -65,7 +67,9 @@ static void expect_all_denied(int family)
         connection.stream.fd = socket(family, SOCK_STREAM | SOCK_CLOEXEC, 0);
         ck_assert_int_ge(connection.stream.fd, 0);
         for (size_t i = 0; i < type_count; i++) {
-                if (dispatch_find_access(types[i].number) != ACCESS_OPERATORS)
+                const enum dispatch_access access = dispatch_find_access(types[i].number);
+
+                if (access != ACCESS_OPERATORS && access != ACCESS_HOLDS)
                         continue;
                 write_request(types[i].number);
                 ck_assert_msg(dispatch_request(&connection, only_frame()), "%s is malformed", types[i].name);
@@ -105,6 +109,7 @@ TEST(these_requests_are_for_operators)
 
         for (size_t i = 0; i < ARRAY_SIZE(reserved); i++)
                 ck_assert_msg(dispatch_find_access(reserved[i]) == ACCESS_OPERATORS, "type %d", (int)reserved[i]);
+        ck_assert(dispatch_find_access(WIRE_SET_NEEDS) == ACCESS_HOLDS);
 }
 
 TEST(each_request_for_operators_refuses_another_user)

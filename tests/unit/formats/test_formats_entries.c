@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "lock/needs.h"
 #include "lock/roll_call.h"
 #include "lock/rules.h"
 #include "raft/log.h"
@@ -216,6 +217,17 @@ static void expect_renewals(const struct lock_renewals *renewals)
         expect_both("LOCK_RENEWALS_ENTRY", "", &written, &again);
 }
 
+static void expect_needs(const struct lock_needs_change *change)
+{
+        struct bytes written = { 0 }, again = { 0 };
+        struct lock_needs_change back;
+
+        lock_needs_change_put(&written, change);
+        if (lock_needs_change_get(written.data, written.size, &back))
+                lock_needs_change_put(&again, &back);
+        expect_both("LOCK_NEEDS_ENTRY", "", &written, &again);
+}
+
 TEST(entries_have_their_released_bytes)
 {
         formats_open("tests/formats/entries.txt");
@@ -229,6 +241,7 @@ TEST(entries_have_their_released_bytes)
         expect_address("name", &(struct directory_change){ .node = 11, .address = "db:7402", .host_name = "host" });
         expect_rule(&(struct lock_rule){ LOCK, .who = "ann", .by = "root@db" });
         expect_renewals(&(struct lock_renewals){ .count = 2, .sessions = { 11, 12 } });
+        expect_needs(&(struct lock_needs_change){ .lock = TEXT("lock"), .by = TEXT("uid:1"), .record = { NEEDS_OF_HOST, "db", 11, "A B" } });
         expect_changes();
         expect_holder("", &(struct holder){ .note = "note", .host = "host", .unit = "unit", .pid = 11 });
         expect_holder("verified", &(struct holder){ .host = "host", .is_host_verified = true, .state = "state" });
@@ -251,11 +264,11 @@ TEST(each_kind_of_entry_keeps_its_word)
 {
         char words[512] = "";
 
-        for (unsigned kind = 0; kind <= LOCK_RENEWALS_ENTRY; kind++)
+        for (unsigned kind = 0; kind <= LOCK_NEEDS_ENTRY; kind++)
                 text_add(words, sizeof(words), "%s ", entry_kind_word(kind) ?: "-");
         ck_assert_str_eq(
                 words,
                 "- noop configuration address client preempt release cancel open close expire wait leave keep "
-                "grant break evict reset-period begin note rule state due remove-job extend roll-call renewals ");
+                "grant break evict reset-period begin note rule state due remove-job extend roll-call renewals needs ");
         ck_assert_ptr_null(entry_kind_word(LOCK_RENEW));
 }
