@@ -110,6 +110,14 @@ static enum service_fitness read_fitness(const struct dlock_answer *queue, size_
         return state.fitness;
 }
 
+static bool is_barred(const struct dlock_answer *queue, size_t row)
+{
+        struct service_state state;
+
+        service_state_parse(dlock_answer_state(queue, row), &state);
+        return service_state_is_barred(&state);
+}
+
 bool services_has_successor(const struct dlock_answer *queue, bool only_healthy)
 {
         const size_t candidates = count_candidates(queue);
@@ -117,6 +125,8 @@ bool services_has_successor(const struct dlock_answer *queue, bool only_healthy)
         for (size_t i = 0; i < candidates; i++) {
                 const bool is_healthy = !client_id_is_unhealthy(queue->rows[i].owner);
 
+                if (is_barred(queue, i))
+                        continue;
                 if (is_healthy || (!only_healthy && read_fitness(queue, i) != FITNESS_FAILS))
                         return true;
         }
@@ -128,7 +138,7 @@ bool services_has_fit_waiter(const struct dlock_answer *queue)
         const size_t candidates = count_candidates(queue);
 
         for (size_t i = 0; i < candidates; i++)
-                if (read_fitness(queue, i) == FITNESS_PASSES)
+                if (read_fitness(queue, i) == FITNESS_PASSES && !is_barred(queue, i))
                         return true;
         return false;
 }
@@ -153,7 +163,7 @@ bool services_can_reach(const struct dlock_answer *queue, const char *client)
 
         for (size_t i = 0; i < candidates; i++)
                 if (strcmp(queue->rows[i].owner, client) == 0)
-                        return true;
+                        return !is_barred(queue, i);
         return false;
 }
 

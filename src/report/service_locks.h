@@ -34,7 +34,7 @@ void services_state_of(const struct dlock_answer *answer, size_t row, struct ser
 /* The node that gave this answer has not heard from a leader for so long that a holder may have stopped. */
 bool services_is_stale(const struct dlock_answer *answer);
 
-/* These three functions take the answer to DLOCK_OP_QUEUE.
+/* These functions take the answer to DLOCK_OP_QUEUE. A host that lacks a unit of the service counts for none of them.
  *
  * Returns true if a healthy host would take over the service now. Without only_healthy, an unhealthy host counts too,
  * unless it fails the check of --check-standbys. */

@@ -20,3 +20,8 @@ bool service_next_warning(const struct service *service, size_t *at, struct serv
 /* Describes one fault of a host. */
 struct service_warning service_describe_fault(const char *service, const struct service_host *host,
                                               enum service_fault fault);
+
+/* For a host that lacks this unit of the service: a sentence without its full stop, which says what to set up. */
+const char *service_advise_repair(const char *lacked_unit);
+/* The command that takes this unit out of the cluster's list, so that such a host may take the service. */
+const char *service_advise_override(const char *service, const char *lacked_unit);

@@ -48,12 +48,14 @@ static struct state_file read_state_file(const char *unit, const struct service_
 
 enum host_fault {
         HOST_FAULT_NONE,
+        HOST_FAULT_BARRED,
         HOST_FAULT_FULL,
         HOST_FAULT_NO_SUPERVISOR,
         HOST_FAULT_UNFIT,
 };
 
 static const char *const fault_reasons[] = {
+        [HOST_FAULT_BARRED] = "it lacks a unit of the service",
         [HOST_FAULT_FULL] = "/run is full",
         [HOST_FAULT_NO_SUPERVISOR] = "its supervisor does not run",
         [HOST_FAULT_UNFIT] = "the check fails",
@@ -62,6 +64,8 @@ static const char *const fault_reasons[] = {
 /* Returns the first fault that applies. */
 static enum host_fault find_fault(const struct hold_standing *standing, uint64_t supervisor_absent_ms)
 {
+        if (service_state_is_barred(&standing->service))
+                return HOST_FAULT_BARRED;
         /* With a full /run, the hold cannot write its new deadline, and the floating addresses of the service end at
          * the old one. The supervisor cannot report that, because its mark is in /run too. */
         if (standing->is_supervised && clock_boottime_ms() - standing->had_space_at_ms >= RUN_FULL_MS)
@@ -119,6 +123,7 @@ void hold_standing_update(struct hold_standing *standing, const struct hold_fact
 
         standing->is_supervised = file.exists;
         standing->service = file.service;
+        service_state_set_fault(&standing->service, FAULT_LACKED, facts->lack ?: "");
         if (file.supervisor_runs && facts->granted_at_ms != 0)
                 standing->supervisor_has_run = true;
         if (standing->is_supervised && !hold_lacks_space())
@@ -134,7 +139,7 @@ void hold_standing_update(struct hold_standing *standing, const struct hold_fact
                 (void)strcpy(standing->service.reason, fault_reasons[fault]);
         }
         standing->health = read_health(&standing->mark, facts, standing->health, fault);
-        standing->is_unfit = standing->health == HOLD_UNHEALTHY && fault == HOST_FAULT_UNFIT;
+        standing->is_unfit = standing->health == HOLD_UNHEALTHY && (fault == HOST_FAULT_UNFIT || fault == HOST_FAULT_BARRED);
 }
 
 const char *hold_standing_describe(const struct hold_standing *standing, char text[HOLD_STANDING_BYTES])

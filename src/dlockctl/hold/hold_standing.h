@@ -23,7 +23,7 @@ enum hold_health { HOLD_HEALTHY, HOLD_UNHEALTHY, HOLD_DRAINED };
 struct hold_standing {
         enum hold_health health;
         struct mark mark;             /* has the reason if the host is unhealthy or drained */
-        bool is_unfit;                /* that reason is a failed check of --check-standbys */
+        bool is_unfit;                /* that reason is a lack, or a failed check of --check-standbys */
         struct service_state service; /* as the supervisor last wrote it */
         bool is_supervised;           /* the service has a supervisor, which may be stopped */
         bool supervisor_has_run;      /* at any time since the grant */
@@ -36,6 +36,7 @@ struct hold_facts {
         struct dlock_hold *renewals; /* renews the lease; NULL: the lock is not held */
         uint64_t granted_at_ms;      /* 0: the hold waits for the lock */
         bool was_moved_here;         /* "dlockctl service move" has chosen this host */
+        const char *lack;            /* a unit of the service that this host lacks; "" or NULL: none */
 };
 
 /* Reads the files again. */

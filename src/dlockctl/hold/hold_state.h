@@ -36,6 +36,8 @@ struct state_sender {
 const char *hold_format_request_state(const struct hold *hold, char text[SERVICE_STATE_BYTES]);
 /* Offers the supervisor's state. */
 void hold_tell_state(struct hold *hold);
+/* Offers the state of a host that has the lock, but lacks a unit of the service. */
+void hold_tell_barred(struct hold *hold);
 /* Changes standing.service to "stopping", and offers that. "unit" is the one that the stop waits for. If it is NULL,
  * none is left, but systemd has not confirmed the stop yet. */
 void hold_tell_stopping(struct hold *hold, const struct bound_unit *unit);

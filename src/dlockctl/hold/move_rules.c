@@ -30,7 +30,7 @@ enum yield move_rules_choose_yield(const struct hold_standing *standing, uint64_
 {
         if (standing->health == HOLD_HEALTHY)
                 return YIELD_TO_NONE;
-        if (standing->health == HOLD_DRAINED)
+        if (standing->health == HOLD_DRAINED || service_state_is_barred(&standing->service))
                 return YIELD_TO_ANY;
         if (is_down(standing, held_ms) && held_ms >= STAY_DOWN_MS)
                 return YIELD_TO_ANY;

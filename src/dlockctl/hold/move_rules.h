@@ -3,9 +3,12 @@
  *   this host                                          gives the lock to
  *   has been asked to move the service                 the host that "dlockctl service move" has chosen
  *   fails the check of --check-standbys                a host that passes it
+ *   lacks a unit of the service                        any host
  *   is drained                                         any host
  *   has a service that is down, 10 s after the grant   any host
  *   is unhealthy in another way                        a healthy host, unless it has a reason to stay
+ *
+ * A host that lacks a unit never counts as one that could get the lock.
  *
  * One row is enough. The reasons to stay keep a service that is unhealthy everywhere from moving in circles.
  *
@@ -43,7 +46,7 @@ enum yield {
         YIELD_TO_ANY, /* the service must not or does not run here, so even an unhealthy host is worth a try */
 };
 
-/* Applies the last three rows of the table, without the reasons to stay. */
+/* Applies the last four rows of the table, without the reasons to stay. */
 enum yield move_rules_choose_yield(const struct hold_standing *standing, uint64_t held_ms);
 /* Returns false if no waiter can be better, so that the queue need not be read. */
 bool move_rules_may_leave(const struct move_memory *memory, struct move_facts facts);

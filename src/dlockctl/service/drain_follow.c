@@ -84,6 +84,13 @@ static const char *explain_stay(const struct service *service, bool has_taker)
                 return "stays here, because its dlock-hold@ unit does not give it up";
         if (service->blocked)
                 return "stays here, because no other host can take it: another client waits first";
+        for (size_t i = 0; i < service->next.count; i++) {
+                const struct service_host *host = &service->next.all[i];
+
+                if (service_state_is_barred(&host->state))
+                        return phrase("stays here, because no other host can take it: %s lacks %s", host->name,
+                                      host->state.faults[FAULT_LACKED]);
+        }
         return "stays here, because no other host can take it";
 }
 

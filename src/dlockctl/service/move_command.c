@@ -11,6 +11,7 @@
 #include "dlockctl/host/shell.h"
 #include "move.h"
 #include "prefer.h"
+#include "report/service_words.h"
 #include "report/words.h"
 #include "service.h"
 #include "stop_locks.h"
@@ -20,6 +21,15 @@
 
 /* --- choosing the hosts --- */
 
+/* A barred waiter passes the lock on. It is chosen only if all are barred, so that the refusal can name it. */
+static const struct service_host *choose_first_waiter(const struct service_hosts *waiters)
+{
+        for (size_t i = 0; i < waiters->count; i++)
+                if (!service_state_is_barred(&waiters->all[i].state))
+                        return &waiters->all[i];
+        return service_first_host(waiters);
+}
+
 /* Returns the waiter on the named host, or the first waiter if host is NULL. Returns NULL if none appears in time. */
 static const struct service_host *wait_for_waiter(const struct tool *tool, struct view *view, const char *host,
                                                   uint64_t deadline_ms)
@@ -28,9 +38,10 @@ static const struct service_host *wait_for_waiter(const struct tool *tool, struc
 
         for (;;) {
                 const struct service_host *waiter =
-                        host ? service_find_host(waiters, host) : service_first_host(waiters);
+                        host ? service_find_host(waiters, host) : choose_first_waiter(waiters);
+                const bool can_take = waiter && !service_state_is_barred(&waiter->state);
 
-                if (waiter || clock_boottime_ms() >= deadline_ms)
+                if (can_take || clock_boottime_ms() >= deadline_ms)
                         return waiter;
                 (void)poll(NULL, 0, SERVICE_POLL_MS);
                 tool_require(view_read(tool, view));
@@ -63,6 +74,9 @@ static const struct service_host *choose_destination(const struct tool *tool, st
                 tool_die(EXIT_NO, "%s runs nowhere: \"dlockctl status --problems\" says why", service->name);
         if (!to)
                 refuse_host(view, host);
+        if (service_state_is_barred(&to->state))
+                tool_die(EXIT_NO, "%s cannot take %s, because it lacks %s. %s", to->name, service->name,
+                         to->state.faults[FAULT_LACKED], service_advise_repair(to->state.faults[FAULT_LACKED]));
         if (to->state.fitness == FITNESS_FAILS)
                 tool_die(EXIT_NO,
                          "%s cannot take %s, because its check fails: \"journalctl -u dlock-check@%s\" there says why",

@@ -41,3 +41,24 @@ TEST_LOOP(a_start_holds_a_move_back_but_neither_a_drain_nor_a_pass_at_the_grant,
         standing.health = HOLD_DRAINED;
         ck_assert(move_rules_has_better_host(&memory, later, &queue));
 }
+
+/* A host that lacks a unit would not start the service (ADD-ONS.md J1). */
+TEST(a_barred_standby_is_no_reason_to_leave_and_a_barred_holder_yields_to_any_other_host)
+{
+        struct dlock_row row = { .owner = "ill-hold",
+                                 .unit = "dlock-hold@app.service",
+                                 .user = "uid:0\0starting; check=passes; lacks=srv.mount" };
+        const struct dlock_answer queue = { .outcome = DLOCK_YES, .rows = &row, .count = 1 };
+        const struct move_memory memory = { 0 }, with_target = { .target = "ill-hold" };
+        struct hold_standing standing = { .health = HOLD_DRAINED, .service.fitness = FITNESS_FAILS };
+        const struct move_facts facts = { .standing = &standing };
+
+        ck_assert(!move_rules_has_better_host(&memory, facts, &queue));
+        ck_assert(!move_rules_has_better_host(&with_target, facts, &queue));
+
+        standing = (struct hold_standing){ .health = HOLD_UNHEALTHY };
+        service_state_set_fault(&standing.service, FAULT_LACKED, "srv.mount");
+        ck_assert(!move_rules_has_better_host(&memory, facts, &queue));
+        row.user = UNTRIED;
+        ck_assert(move_rules_has_better_host(&memory, facts, &queue));
+}
