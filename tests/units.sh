@@ -24,11 +24,12 @@ check() {
 # dlock-reboot.service reboots the host, and runs checks of the host's owner, which may need anything.
 # dlock-alarm.service sends mail, which needs programs that change their user.
 # dlock-check@.service changes to the user of its check, which reads /proc and netlink.
-# dlock-variables@.service may need no mount, because jobs also run in LXC without nesting.
+# dlock-variables@.service and dlock-needs.service may need no mount, because jobs also run in LXC without nesting.
 check "the check of variables scores at most 3.7" systemd-analyze security --offline=true --no-pager --threshold=37 systemd/dlock-variables@.service
+check "the list of variables scores at most 3.7" systemd-analyze security --offline=true --no-pager --threshold=37 systemd/dlock-needs.service
 check "the supervisor scores at most 2.3" systemd-analyze security --offline=true --no-pager --threshold=23 systemd/dlock-check@.service
 for unit in systemd/*.service; do
-        case $unit in systemd/dlock-reboot.service | systemd/dlock-alarm.service | systemd/dlock-check@.service | systemd/dlock-variables@.service) continue ;; esac
+        case $unit in systemd/dlock-reboot.service | systemd/dlock-alarm.service | systemd/dlock-check@.service | systemd/dlock-variables@.service | systemd/dlock-needs.service) continue ;; esac
         check "$unit scores at most 2.0" systemd-analyze security --offline=true --no-pager --threshold=20 "$unit"
 done
 

@@ -8,6 +8,7 @@
 #include "base/os/clock.h"
 #include "dlockctl/host/job_units.h"
 #include "dlockctl/jobs/env_file.h"
+#include "dlockctl/jobs/needs_own.h"
 #include "dlockctl/jobs/units.h"
 #include "dlockctl/jobs/variables.h"
 #include "dlockctl/title.h"
@@ -31,8 +32,10 @@ uint32_t again_hash_files(const struct run_plan *plan)
                 return 0;
 
         const char *unit = job_unit_path(plan->lock, "service");
-        const uint32_t hash = hash_file(hash_file(0, unit), variables_admin_path(plan->lock));
+        uint32_t hash = hash_file(0, unit);
 
+        hash = hash_file(hash, variables_admin_path(plan->lock));
+        hash = hash_file(hash, needs_own_path(plan->lock));
         return units_try_read(unit, &setup) == UNITS_READ ? hash_file(hash, env_file_path_of(&setup)) : hash;
 }
 

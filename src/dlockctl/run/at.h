@@ -15,6 +15,7 @@
 #pragma once
 
 #include "at_due.h"
+#include "at_needs.h"
 #include "tie.h"
 
 /* A start passes through these states in this order. */
@@ -40,6 +41,7 @@ struct at_attempts {
         bool has_awaited_retry; /* it has met the pause after a failed try */
         bool is_outdated;       /* the last attempt has found other files */
         uint32_t files_hash;    /* of again_hash_files(), when the start began */
+        struct at_needs needs;
 };
 
 /* The time for the attempts begins with this call. *start must outlive the result. */

@@ -15,6 +15,7 @@
 #include "dlockctl/jobs/declare.h"
 #include "dlockctl/jobs/hosts.h"
 #include "dlockctl/jobs/install.h"
+#include "dlockctl/jobs/needs_own.h"
 #include "dlockctl/jobs/table/way_back.h"
 #include "dlockctl/jobs/unit_file.h"
 #include "dlockctl/jobs/units.h"
@@ -64,6 +65,9 @@ static void register_host(struct dlock *dlock, const struct new_job *job, struct
         if (jobs_look(dlock, setup.name, record))
                 (void)hosts_record_command(dlock, record, &setup.calendar, setup.options.with,
                                            job_hash_command(&setup));
+
+        needs_own_publish(dlock, setup.name, /* timeout_ms= */ 0);
+        needs_own_warn(dlock, setup.name);
 
         /* Read it again, so that it lists this host too. */
         (void)jobs_look(dlock, job->setup.name, record);

@@ -25,6 +25,7 @@
 #include "dlockctl/jobs/variables.h"
 #include "report/job_tables.h"
 #include "report/words.h"
+#include "service/group.h"
 
 /* Patterns for the files that an administrator may have added to a job. */
 #define VARIABLE_FILES VARIABLES_OF_JOBS "/" JOB_UNIT_PREFIX "*"
@@ -98,6 +99,14 @@ static void read_record(struct tool *tool, const struct job_setup *setup, struct
         *ret_record = (struct job){};
 }
 
+static bool has_missed_values(const struct job *record)
+{
+        for (const struct job_host *host = record->hosts; host < record->hosts + record->host_count; host++)
+                if (strcmp(host->name, host_own_name()) == 0)
+                        return host->is_barred && host->lack[0] == '\0';
+        return false;
+}
+
 /* An export is a file like any other, so applying that of an outdated host would be a rollback. It must at least not
  * bring a deleted job back. Returns false for such a job. */
 static bool check_with_table(const struct job_setup *setup, const struct job *record, struct exported_jobs *jobs)
@@ -116,6 +125,9 @@ static bool check_with_table(const struct job_setup *setup, const struct job *re
                 jobs->is_outdated = true;
         } else if (!job_table_wants(record, job_hash_command(setup), setup->calendar.text)) {
                 tool_warn("warning: this host has an older %s, so applying this export rolls it back", setup->name);
+                jobs->is_outdated = true;
+        } else if (has_missed_values(record)) {
+                tool_warn("warning: this host has missed a change of the variables of %s", setup->name);
                 jobs->is_outdated = true;
         }
         return true;
@@ -238,8 +250,11 @@ static void note_other_files(struct export_notes *notes)
         _cleanup_(globfree) glob_t found = { 0 };
 
         (void)glob("{" VARIABLE_FILES "," DROP_IN_FILES "}", GLOB_BRACE, NULL, &found);
-        for (size_t i = 0; i < found.gl_pathc; i++)
-                export_notes_add_file(notes, found.gl_pathv[i]);
+        for (size_t i = 0; i < found.gl_pathc; i++) {
+                /* Each host writes the gate of a job that depends on a service by itself. */
+                if (strcmp(strrchr(found.gl_pathv[i], '/'), "/" GROUP_DROP_IN) != 0)
+                        export_notes_add_file(notes, found.gl_pathv[i]);
+        }
 }
 
 /* Appends the job of this service, unless it must be left out. */
