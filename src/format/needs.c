@@ -156,7 +156,7 @@ void needs_record_read(struct line *line, struct needs_record *ret_record)
         if (strcmp(kind, kind_words[ret_record->kind]) != 0 || !has_host || !are_valid_names(ret_record->names))
                 line->bad = true;
         /* The next edition must not overflow. */
-        if (ret_record->edition > UINT32_MAX)
+        if (ret_record->edition > INT64_MAX)
                 line->bad = true;
 }
 

@@ -1,7 +1,5 @@
 #include "lock/needs_list.h"
 
-#include <stdlib.h>
-
 #include "base/cleanup.h"
 
 static bool find_record_of_host(const struct lock_table *table, const struct lock_name *lock,
@@ -10,25 +8,30 @@ static bool find_record_of_host(const struct lock_table *table, const struct loc
         return host->has_timer && lock_table_find_needs(table, lock, host->name, ret_view);
 }
 
-static int compare_by_last_change(const void *a, const void *b)
+/* Returns for how many hosts this record has all the names. */
+static size_t count_covered(const struct lock_needs_view *record, const struct lock_needs_view *records, size_t count)
 {
-        const struct lock_needs_view *one = a, *other = b;
+        char name[LIMIT_UNIT_BYTES + 1];
+        size_t covered = 0;
 
-        return (one->names_index > other->names_index) - (one->names_index < other->names_index);
+        for (size_t i = 0; i < count; i++)
+                covered += !needs_find_lack(records[i].names, record->names, name);
+        return covered;
 }
 
-/* The records are sorted by their last change, and there is at least one. */
+/* There is at least one record. */
 static struct lock_needs_view choose_names(const struct lock_needs_view *records, size_t count)
 {
         const struct lock_needs_view *chosen = &records[0];
-        char name[LIMIT_UNIT_BYTES + 1];
+        size_t most = 0;
 
-        for (size_t i = 1; i < count; i++) {
-                const bool has_all = !needs_find_lack(chosen->names, records[i].names, name);
-                const bool has_more = needs_find_lack(records[i].names, chosen->names, name);
+        for (const struct lock_needs_view *record = records; record < records + count; record++) {
+                const size_t covered = count_covered(record, records, count);
 
-                if (has_all && has_more)
-                        chosen = &records[i];
+                if (covered > most || (covered == most && record->names_index < chosen->names_index)) {
+                        chosen = record;
+                        most = covered;
+                }
         }
         return *chosen;
 }
@@ -46,8 +49,6 @@ struct lock_needs_list lock_needs_derive_list(const struct lock_table *table, co
                         count++;
         if (count == 0)
                 return (struct lock_needs_list){ .names = of_work, .values = of_work };
-
-        qsort(of_hosts, count, sizeof(of_hosts[0]), compare_by_last_change);
         return (struct lock_needs_list){ .names = choose_names(of_hosts, count), .values = of_work };
 }
 

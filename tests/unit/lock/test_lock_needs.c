@@ -62,11 +62,11 @@ FIXTURE(lock_setup, lock_teardown)
 static const struct {
         const char *changed, *barred_after_one, *barred_after_two;
 } rollouts[] = {
-        { "A DB Z", " web2:Z web3:Z", " web3:Z" },    /* a variable is added */
-        { "A", " web1:DB", " web1:DB web2:DB" },      /* removed */
-        { "A BASE", " web1:DB", " web1:DB web2:DB" }, /* renamed */
-        { "W X Y", " web1:A", " web1:A web2:A" },     /* the file is that of another job */
-        { "", " web1:A", " web1:A web2:A" },          /* the file is gone */
+        { "A DB Z", " web2:Z web3:Z", " web3:Z" }, /* a variable is added */
+        { "A", " web1:DB", " web1:DB web2:DB" },   /* removed */
+        { "A BASE", " web1:DB", " web3:BASE" },    /* renamed */
+        { "W X Y", " web1:A", " web3:W" },         /* replaced */
+        { "", " web1:A", " web1:A web2:A" },       /* the file is gone */
 };
 
 TEST_LOOP(a_change_host_by_host_always_leaves_a_host_that_runs_the_job, 0, ARRAY_SIZE(rollouts))
@@ -88,6 +88,28 @@ TEST(the_first_host_is_barred_if_it_never_gets_the_file)
         set_names("web1", "");
         set_names("web2", "DB");
         ck_assert_str_eq(list_barred(&three_hosts), " web1:DB");
+}
+
+TEST(a_host_with_a_typo_stays_barred_while_the_others_change)
+{
+        set_names("web1", "DB");
+        set_names("web2", "DB");
+        set_names("web3", "DBB");
+        set_names("web1", "CACHE DB");
+        ck_assert_str_eq(list_barred(&three_hosts), " web2:CACHE web3:CACHE");
+        set_names("web2", "CACHE DB");
+        ck_assert_str_eq(list_barred(&three_hosts), " web3:CACHE");
+        set_names("web1", "DB");
+        set_names("web2", "DB");
+        ck_assert_str_eq(list_barred(&three_hosts), " web3:DB");
+}
+
+TEST(an_edition_can_be_as_high_as_an_index_of_the_log)
+{
+        store("job", "work\tweb1\t5000000000\t");
+        store("job", "host\tweb1\t5000000000\t");
+        set_names("web2", "");
+        ck_assert_str_eq(list_barred(&three_hosts), " web2:");
 }
 
 TEST(the_record_of_a_host_without_the_timer_bars_nobody)
@@ -163,7 +185,7 @@ TEST(a_record_has_only_one_spelling)
                 "host\tweb1\t1",
                 "host\t\t1\tA",
                 "guest\tweb1\t1\tA",
-                "host\tweb1\t4294967296\tA",
+                "host\tweb1\t9223372036854775808\tA",
                 "host\tweb1\t1\tB A",
                 "host\tweb1\t1\tA A",
                 "host\tweb1\t1\tA  B",
