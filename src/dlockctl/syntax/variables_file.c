@@ -15,6 +15,8 @@
 #include "shell.h"
 
 #define BLANKS " \t"
+#define LOWER_CASE "abcdefghijklmnopqrstuvwxyz"
+#define UPPER_CASE "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define LINE_ENDS "\r\n"
 /* By default, the kernel passes a program no more than this. */
 #define FILE_BYTES_MAX (2 * 1024 * 1024)
@@ -243,6 +245,18 @@ static const char *judge_comment(const struct value *value, bool has_export)
         return "# may begin a comment; expected the value in single quotes";
 }
 
+/* base64 wraps a long key, and its last line, such as Qm9i==, has the form of an assignment. The cluster would then
+ * list a part of that key as a name (ADD-ONS.md J4). */
+static const char *judge_padding(const char *name, const char *value)
+{
+        const bool has_both_cases = strpbrk(name, LOWER_CASE) && strpbrk(name, UPPER_CASE);
+        const bool is_padded = (value[0] == '\0' && strlen(name) % 4 == 3 && has_both_cases) || strcmp(value, "=") == 0;
+
+        if (!is_padded || strchr(name, '_'))
+                return nullptr;
+        return "this may be the end of a value in base64; expected each value on one line, or in single quotes";
+}
+
 /* --- the line --- */
 
 static void advance(struct variables_file *file, const char *to)
@@ -270,6 +284,8 @@ static struct assignment read_assignment(struct variables_file *file, const char
                 fault = judge_value(&value);
         if (!fault)
                 fault = judge_comment(&value, has_export);
+        if (!fault && !has_export)
+                fault = judge_padding(name, text_of_value);
         if (fault)
                 return (struct assignment){ .line_number = line_number, .fault = fault };
 

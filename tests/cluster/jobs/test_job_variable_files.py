@@ -26,7 +26,7 @@ LIKE_CLEAN = [
 ]
 # systemd gets these as they are.
 KEPT = ["A=a#b", "A='pa$word ~ \\ `;'", 'A="one\nexport B=two # three"', "A=it's", "A=one \\\n  two", "A=", 'A="it\'s \\$1"', "A=K\u00f6ln",
-        "A=-Xmx1g -Da=b", "A=https://host/~ann?a=1&b=2", 'A="~/a\\b"', "A='it'\"'\"'s'"]
+        "A=Zm9v==", "A=-Xmx1g -Da=b", "A=https://host/~ann?a=1&b=2", 'A="~/a\\b"', "A='it'\"'\"'s'"]
 TWO_READINGS = [
     ("$(cat secret)", "no shell"), ("$HOME/secret", "no shell"), ('"${HOME}/secret"', "no shell"), ('"`secret`"', "no shell"),
     ("'a'\"$secret\"", "no shell"), ("~/secret", "no shell"), ("/bin:~/secret", "no shell"), ("secret\\word", "backslash"),
@@ -38,6 +38,7 @@ FAULTS = [
     (b"A='secret\nB=2", "not closed"), (b'A="secret\nB="2"', "not closed"),
     (b"A=secret\\\nB=2", "another statement"), (b"A=secret; export A", "another statement"),
     (b"A=/secret # why", "comment"), (b". /etc/secret", "NAME=VALUE"),
+    (b"secret==", "base64"), (b"Xsecret=", "base64"),
     (b"A: secret", "NAME=VALUE"), (b"my-name=secret", "NAME=VALUE"), (b"DLOCK_COMMAND=secret", "for itself"),
 ]
 # Debian 12 and 13 read these alike.
