@@ -15,6 +15,7 @@
 #include "base/os/file.h"
 #include "base/text.h"
 #include "cluster.h"
+#include "dlockctl/needs.h"
 #include "dlockctl/alarm/alarm.h"
 #include "dlockctl/jobs/export/export.h"
 #include "dlockctl/service/added_options.h"
@@ -166,6 +167,29 @@ static struct exported_jobs read_jobs(struct tool *tool, struct export_notes *no
         return jobs;
 }
 
+/* A job with a --server of its own may belong to another cluster. */
+static bool has_edition(const struct job_setup *job)
+{
+        return job->table && !job->only_host && !job->options.servers;
+}
+
+/* Returns the cluster's edition for each job. The caller frees the array. */
+static uint64_t *read_editions(const struct tool *tool, const struct exported_jobs *jobs)
+{
+        uint64_t *editions = alloc_zeroed(jobs->count + 1, sizeof(*editions));
+
+        for (size_t i = 0; i < jobs->count; i++) {
+                struct needs_list list;
+
+                if (!has_edition(&jobs->all[i]))
+                        continue;
+                if (!needs_ask(tool->dlock, jobs->all[i].name, NEEDS_CONSISTENT, /* timeout_ms= */ 0, &list))
+                        tool_die(EXIT_UNKNOWN, "nothing was exported, because the cluster has not answered");
+                editions[i] = list.edition;
+        }
+        return editions;
+}
+
 /* --- alarms --- */
 
 /* Returns the addresses of the alarm, each quoted and with a space before it. */
@@ -227,7 +251,8 @@ static struct steps read_alarms(struct export_notes *notes)
 /* --- the output --- */
 
 struct export {
-        const char *cluster; /* its id */
+        const uint64_t *editions; /* one for each job */
+        const char *cluster;      /* its id */
         const struct steps *services, *alarms;
         const struct exported_jobs *jobs;
         const struct export_notes *notes;
@@ -250,6 +275,13 @@ static void put_jobs(FILE *script, const struct exported_jobs *jobs)
         export_script_end_jobs(script);
 }
 
+static void put_editions(FILE *script, const struct export *export)
+{
+        for (size_t i = 0; i < export->jobs->count; i++)
+                if (has_edition(&export->jobs->all[i]))
+                        export_script_put_edition(script, export->jobs->all[i].name, export->editions[i]);
+}
+
 static void put_script(FILE *script, const struct export *export)
 {
         export_script_put_title(script, host_own_name());
@@ -257,6 +289,7 @@ static void put_script(FILE *script, const struct export *export)
                 export_script_put_note(script, export->notes->all[i]);
 
         export_script_begin_steps(script, export->cluster);
+        put_editions(script, export);
         put_steps(script, "service", export->services);
         put_jobs(script, export->jobs);
         put_steps(script, "alarm", export->alarms);
@@ -333,10 +366,14 @@ static int command_export(struct tool *tool, _unused_ char **operands)
         _cleanup_(export_notes_done) struct export_notes notes = {};
         _cleanup_(steps_done) struct steps services = read_services(tool, &notes);
         _cleanup_(exported_jobs_done) struct exported_jobs jobs = read_jobs(tool, &notes);
+        _cleanup_free_ uint64_t *editions = read_editions(tool, &jobs);
         _cleanup_(steps_done) struct steps alarms = read_alarms(&notes);
-        const struct export export = {
-                .cluster = cluster, .services = &services, .alarms = &alarms, .jobs = &jobs, .notes = &notes
-        };
+        const struct export export = { .editions = editions,
+                                       .cluster = cluster,
+                                       .services = &services,
+                                       .alarms = &alarms,
+                                       .jobs = &jobs,
+                                       .notes = &notes };
 
         if (tool->json)
                 print_json(&export);

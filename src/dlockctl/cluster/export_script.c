@@ -1,5 +1,6 @@
 #include "export_script.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 #include "dlockctl/tool.h"
@@ -38,6 +39,13 @@ static const char functions[] =
         "        dlockctl --json status | grep -qF \"\\\"cluster\\\":\\\"$1\\\"\" && return\n"
         "        echo \"This host gets no answer from the cluster $1, which it must join first.\" >&2\n"
         "        return 1\n"
+        "}\n"
+        "\n"
+        "# The cluster cannot compare values, so it would take the old ones of this script for the newest.\n"
+        "has_edition() {\n"
+        "        dlockctl --json job needs -- \"$1\" | grep -qF \"\\\"edition\\\":$2,\" && return\n"
+        "        printf 'The cluster does not confirm that %s has its values of this export. Export again.\\n' \"$1\" >&2\n"
+        "        exit 1\n"
         "}\n"
         "\n"
         "set_up() {\n";
@@ -83,6 +91,11 @@ void export_script_begin_steps(FILE *script, const char *cluster)
         (void)fputs(functions, script);
         begin_step(script, "the cluster");
         (void)fprintf(script, "        is_in_cluster %s || stop\n\n", export_script_quote(cluster));
+}
+
+void export_script_put_edition(FILE *script, const char *job, uint64_t edition)
+{
+        (void)fprintf(script, "        has_edition %s %" PRIu64 "\n", export_script_quote(job), edition);
 }
 
 void export_script_put_step(FILE *script, const char *subject, const char *arguments)

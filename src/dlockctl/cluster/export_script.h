@@ -8,6 +8,7 @@
  * first step that fails ends the script: a job must not be installed without the service whose disk it uses. */
 #pragma once
 
+#include <stdint.h>
 #include <stdio.h>
 
 /* Returns the text as one word for sh(1), as a phrase (base/phrase.h). It may have any bytes. */
@@ -19,6 +20,8 @@ void export_script_put_title(FILE *script, const char *host);
 void export_script_put_note(FILE *script, const char *note);
 /* Begins the steps. The first one refuses a host that is not in the cluster with this id. */
 void export_script_begin_steps(FILE *script, const char *cluster);
+/* Refuses to go on if a deploy has changed the variables of this job of a table (jobs/edition.h). */
+void export_script_put_edition(FILE *script, const char *job, uint64_t edition);
 /* The caller has quoted the arguments of dlockctl. The subject, such as "the service nginx", is for people. */
 void export_script_put_step(FILE *script, const char *subject, const char *arguments);
 /* Together, these three are the step "job apply". Each line of a text ends with a line break. */

@@ -72,7 +72,7 @@ static void print_json(const struct job *job, const struct needs_list *list)
         tool_put_json(JSON_OBJECT(JSON_STRING("job", job->name), { "variables", names },
                                   JSON_TEXT("listed_by", list->names[0] != '\0' ? list->names_host : ""),
                                   JSON_TEXT("deployed_by", list->edition != 0 ? list->edition_host : ""),
-                                  { "barred", barred }));
+                                  JSON_NUMBER("edition", list->edition), { "barred", barred }));
 }
 
 static void print_text(const struct job *job, const struct needs_list *list)

@@ -238,6 +238,22 @@ def test_a_host_that_has_missed_a_deploy_exports_no_script() -> None:
         assert "echo new" in export(web1)
 
 
+@needs_root
+def test_old_values_reach_no_host_by_an_export() -> None:
+    table = "DB={}\nbill: @daily echo $DB\n"
+    with Site(3) as site:
+        web1, web2, new = site.hosts
+        deploy([web1, web2], "shop", table.format("old"))
+        script = export(web1)
+        deploy([web1], "shop", table.format("new"))
+        assert web2.ctl("export")[:2] == (1, "")
+
+        status, said = run_script(new, script)
+        assert status == 1 and "Export again" in said and jobs_on(new) == [], said
+        for _ in range(2):
+            assert run_script(new, export(web1))[0] == 0 and jobs_on(new) == ["shop::bill"]
+
+
 def as_nobody(host: Host, directory: pathlib.Path, *words: str) -> subprocess.CompletedProcess:
     """That user may not get into the directory of the build."""
     program = directory / "dlockctl"
