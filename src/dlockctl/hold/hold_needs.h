@@ -22,6 +22,7 @@ struct hold_needs {
         uint64_t compare_at_ms;          /* when a hold that waits compares again */
 
         /* The holder's memory. */
+        char found[LIMIT_NEEDS_NAMES_BYTES + 1];  /* the list at its grant */
         char own[LIMIT_NEEDS_NAMES_BYTES + 1];    /* the units that it wants listed */
         char listed[LIMIT_NEEDS_NAMES_BYTES + 1]; /* those that it has last seen listed, and had itself */
         bool has_read_list;

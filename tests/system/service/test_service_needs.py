@@ -86,6 +86,19 @@ def a_new_worker_bars_the_others_only_until_they_have_it(watcher):
     assert holder.unit("shop", "MainPID") == pid and needs(first) == [MOUNT]
 
 
+def a_new_disk_that_cannot_be_mounted_bars_nobody(watcher):
+    holder, first, second = settle(watcher.hosts, SHOP)
+    first.run("echo 'none /srv/bad nosuchfs noauto,nofail 0 0' >>/etc/fstab")
+    first.write(f"{UNITS}/shop.service.d/bad.conf", "[Unit]\nRequiresMountsFor=/srv/bad\n")
+    first.run("systemctl daemon-reload && dlockctl service add --again shop", bound=120)
+    holder.run(f"dlockctl service move shop {first.name}", check=False, bound=180)
+    wait_until(lambda: runs(holder, SHOP) or runs(second, SHOP), "a host without the bad disk to take over")
+    assert needs(holder) == [MOUNT] and "it uses srv-bad.mount" in holder.out("dlockctl history --all shop")
+
+    first.run(f"sed -i /srv.bad/d /etc/fstab && rm {UNITS}/shop.service.d/bad.conf && systemctl daemon-reload")
+    first.run("systemctl reset-failed; dlockctl service add --again shop && rm -f /run/dlock-check/shop", bound=120)
+
+
 def a_disk_stays_listed_while_the_holder_has_it_mounted(watcher):
     holder, *_ = settle(watcher.hosts, SHOP)
     take_disk_away(holder)
@@ -99,7 +112,7 @@ def with_only_barred_hosts_it_stays_down_until_one_is_repaired(watcher):
         take_disk_away(host)
     holder.run("systemctl stop dlock-hold@shop")
     problem = wait_for_problem(others[0], "service-nowhere", "no host that is left", MOUNT)
-    assert not problem["may_heal"] and problem["command"] == f"dlockctl service needs shop --forget={MOUNT}", problem
+    assert not problem["may_heal"] and problem["command"] == f"dlockctl service needs --forget={MOUNT} shop", problem
     token = listed(holder, SHOP)["token"]
     for host in others:
         host.run("systemctl start shop")
@@ -150,6 +163,7 @@ def test_a_host_takes_a_service_only_if_it_has_its_units(labs):
         play(watcher, [
             a_standby_without_the_disk_is_a_problem_and_gets_no_move,
             a_new_worker_bars_the_others_only_until_they_have_it,
+            a_new_disk_that_cannot_be_mounted_bars_nobody,
             a_disk_stays_listed_while_the_holder_has_it_mounted,
             with_only_barred_hosts_it_stays_down_until_one_is_repaired,
             the_list_survives_a_power_cut_of_all_hosts_and_only_root_overrides_it,
