@@ -40,14 +40,17 @@ static const char *list_like_hosts(const struct job *job, const struct job_host 
         return names;
 }
 
-static const char *describe_lack(const struct job_host *host)
+static const char *describe_lack(const struct job *job, const struct job_host *host)
 {
         if (host->lack[0] != '\0')
-                return phrase("its file in /etc/default there lacks %s, which %s has. Copy that file, or set the "
-                              "variable, if only to nothing",
-                              host->lack, host->lack_listed_by);
-        return phrase("a deploy on %s has changed the variables of its table. Apply the newest file there",
-                      host->lack_listed_by);
+                return phrase(
+                        "its file in /etc/default there lacks %s, which %s has. Copy that file, or set the "
+                        "variable, if only to nothing",
+                        host->lack, host->lack_listed_by);
+        return phrase(
+                "a deploy on %s has changed the variables of its table. Apply the newest file there. If all hosts "
+                "have that file already, run \"%s\"",
+                host->lack_listed_by, job_needs_advise_override(job, host));
 }
 
 const char *job_needs_describe(const struct job *job)
@@ -58,7 +61,8 @@ const char *job_needs_describe(const struct job *job)
                 const char *hosts = list_like_hosts(job, host);
 
                 if (hosts[0] != '\0')
-                        phrase_join(&text, ". ", phrase("%s is skipped on %s: %s", job->name, hosts, describe_lack(host)));
+                        phrase_join(&text, ". ",
+                                    phrase("%s is skipped on %s: %s", job->name, hosts, describe_lack(job, host)));
         }
         return text;
 }
@@ -66,6 +70,6 @@ const char *job_needs_describe(const struct job *job)
 const char *job_needs_advise_override(const struct job *job, const struct job_host *host)
 {
         if (host->lack[0] != '\0')
-                return phrase("dlockctl job needs %s --forget=%s", jobs_quote(job->name), jobs_quote(host->lack));
-        return phrase("dlockctl job needs %s --forget-values", jobs_quote(job->name));
+                return phrase("dlockctl job needs --forget=%s %s", host->lack, jobs_quote(job->name));
+        return phrase("dlockctl job needs --forget-values %s", jobs_quote(job->name));
 }

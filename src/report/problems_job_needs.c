@@ -10,6 +10,8 @@
 #include "report/problems_internal.h"
 #include "report/service_locks.h"
 
+constexpr uint64_t ROLLING_MS = 5 * 60 * 1000;
+
 void problems_find_host_of_service(struct report_reader *reader, struct job *job)
 {
         const char *service = job_hosts_find_service(job, /* except_host= */ "");
@@ -26,21 +28,25 @@ void problems_find_host_of_service(struct report_reader *reader, struct job *job
 
 /* --- whether any host is left --- */
 
-/* A host may also reach the cluster without a node of its own. Nothing is known of such a host. */
-static bool is_known_to_be_away(const struct members *members, const char *host)
-{
-        bool is_member = false;
+enum presence { PRESENCE_UNKNOWN, PRESENCE_HERE, PRESENCE_AWAY };
 
-        for (size_t i = 0; members && i < members->count; i++) {
+/* A host that is no member may have been renamed, or may reach the cluster without a node. */
+static enum presence find_presence(const struct members *members, const char *host)
+{
+        enum presence presence = PRESENCE_UNKNOWN;
+
+        if (!members)
+                return PRESENCE_HERE;
+        for (size_t i = 0; i < members->count; i++) {
                 const struct member *member = &members->all[i];
 
                 if (strcmp(member->link.host_name, host) != 0)
                         continue;
                 if (!member_is_missing(member))
-                        return false;
-                is_member = true;
+                        return PRESENCE_HERE;
+                presence = PRESENCE_AWAY;
         }
-        return is_member;
+        return presence;
 }
 
 static bool can_run(const struct problems *problems, const struct job *job, const struct job_host *host)
@@ -48,10 +54,11 @@ static bool can_run(const struct problems *problems, const struct job *job, cons
         const bool lacks_service = job->service_host[0] != '\0' && strcmp(job->service_host, host->name) != 0;
         const bool is_outdated = job_is_in_table(job) && !job_table_wants(job, host->command_hash, host->schedule);
 
-        return !lacks_service && !is_outdated && !is_known_to_be_away(problems->members, host->name);
+        return !lacks_service && !is_outdated && find_presence(problems->members, host->name) == PRESENCE_HERE;
 }
 
-/* Returns a barred host that could otherwise run the job, or nullptr if there is none, or if another host can run it. */
+/* Returns a barred host that could otherwise run the job, or nullptr if there is none, or if another host can run it.
+ */
 static const struct job_host *find_last_resort(const struct problems *problems, const struct job *job)
 {
         const struct job_host *barred = nullptr;
@@ -93,10 +100,12 @@ bool problems_find_only_barred_hosts(struct problems *problems, const struct job
         struct problem problem = make_problem(job);
 
         problem.command = job_needs_advise_override(job, host);
-        problem.may_heal = false;
+        /* A change that goes from host to host may reach the host of the service last. */
+        problem.may_heal =
+                job->service_host[0] != '\0' && time_between(host->barred_since_ms, job->age_ms) < ROLLING_MS;
         problem.harms = harms_of_degree(HARM_DOWN);
         problems_add(problems, problem,
-                     "%s. No other host can run it now. To run it there all the same, override the list with \"%s\"",
+                     "%s. No other member can run it now. To run it there all the same, override the list with \"%s\"",
                      job_needs_describe(job), problem.command);
         return true;
 }

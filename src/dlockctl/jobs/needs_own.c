@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/os/file.h"
@@ -86,8 +87,9 @@ static bool read_names(const char *job, char names[LIMIT_NEEDS_NAMES_BYTES + 1])
         struct assignment assignment;
         const int r = variables_file_load(variables_admin_path(job), &file);
 
+        /* A link to a file that does not exist is a fault too. */
         if (r < 0)
-                return r == -ENOENT;
+                return r == -ENOENT && lstat(variables_admin_path(job), &(struct stat){}) < 0;
         while (variables_file_next(&file, &assignment)) {
                 if (assignment.fault)
                         return false;
@@ -97,14 +99,20 @@ static bool read_names(const char *job, char names[LIMIT_NEEDS_NAMES_BYTES + 1])
         return true;
 }
 
-static struct needs_record find_record(const char *job)
-{
-        struct needs_record record = needs_make_record(NEEDS_OF_HOST);
+struct own_record {
+        struct needs_record record;
+        bool has_fault; /* the names are then the last that were read since the boot */
+};
 
-        if (!read_names(job, record.names))
-                (void)strcpy(record.names, needs_own_read(job).names);
-        record.edition = edition_read(job);
-        return record;
+static struct own_record find_record(const char *job)
+{
+        struct own_record own = { .record = needs_make_record(NEEDS_OF_HOST) };
+
+        own.has_fault = !read_names(job, own.record.names);
+        if (own.has_fault)
+                (void)strcpy(own.record.names, needs_own_read(job).names);
+        own.record.edition = edition_read(job);
+        return own;
 }
 
 static bool is_same_record(const struct needs_record *a, const struct needs_record *b)
@@ -116,15 +124,21 @@ void needs_own_publish(struct dlock *dlock, const char *job, uint32_t timeout_ms
 {
         PHRASE_SCOPE;
         _cleanup_close_ _unused_ const int turn = wait_for_turn(job);
-        const struct needs_record own = find_record(job);
+        struct own_record own = find_record(job);
         struct needs_record stored;
         struct needs_list list;
 
-        write_record(job, &own);
+        write_record(job, &own.record);
         if (!dlock || !needs_ask(dlock, job, NEEDS_OF_THIS_NODE, timeout_ms, &list) || !list.is_kept)
                 return;
-        if (!needs_find_record(&list, own.host, &stored) || !is_same_record(&own, &stored))
-                (void)needs_store(dlock, job, &own, timeout_ms);
+
+        const bool is_stored = needs_find_record(&list, own.record.host, &stored);
+
+        /* A fault takes no name out of the list. */
+        if (is_stored && own.has_fault)
+                (void)strcpy(own.record.names, stored.names);
+        if (!is_stored || !is_same_record(&own.record, &stored))
+                (void)needs_store(dlock, job, &own.record, timeout_ms);
 }
 
 void needs_drop_host(struct dlock *dlock, const char *job, const char *host)
@@ -176,7 +190,7 @@ static bool publish_changed(const struct tool *tool)
                 if (units_try_read(paths[i], &setup) != UNITS_READ)
                         continue;
 
-                const struct needs_record now = find_record(setup.name);
+                const struct needs_record now = find_record(setup.name).record;
 
                 if (!file_has_text(needs_own_path(setup.name), needs_format_record(&now))) {
                         publish_installed(tool, &setup);
@@ -232,7 +246,7 @@ void needs_own_warn(struct dlock *dlock, const char *job)
         if (lacks_only_values)
                 tool_warn(
                         "this host does not run %s: %s. This file changes no value here. If it is the newest one, "
-                        "run \"dlockctl job needs %s --forget-values\"",
+                        "run \"dlockctl job needs --forget-values %s\"",
                         job, lack, jobs_quote(job));
         else if (lack)
                 tool_warn("this host does not run %s yet: %s. Copy that file", job, lack);

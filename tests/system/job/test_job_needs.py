@@ -57,7 +57,7 @@ def test_a_host_without_the_file_of_variables_waits_until_it_is_repaired_or_over
     a.run(f"echo MORE=1 >>{FILE}")
     wait_until(lambda: barred(c, "cache") == {"b": "MORE", "c": "MORE"}, "the others to be barred")
     a.power_cut()
-    problem = wait_for_problem(b, "job-hosts-differ", "skipped on b, c", "No other host can run it")
+    problem = wait_for_problem(b, "job-hosts-differ", "skipped on b, c", "No other member can run it")
     assert not problem["may_heal"], problem
     make_due(b, "cache")
     b.run("systemctl start --no-block dlock-job-cache")
