@@ -64,6 +64,12 @@ def need_a_tmpfs(host, service):
     host.run(f"echo 'tmpfs {service.mount} tmpfs noauto,nofail 0 0' >>/etc/fstab && systemctl daemon-reload && sync")
 
 
+def silence_alarm_timer(host):
+    """Each start of a node starts that timer. With this, the alarm looks only when the test says so."""
+    host.write(f"{UNITS}/dlock-alarm.timer.d/never.conf", "[Timer]\nOnBootSec=\nOnActiveSec=1000d\n")
+    host.run("systemctl daemon-reload")
+
+
 def write_units(hosts, **texts):
     for host in hosts:
         for name, text in texts.items():

@@ -69,7 +69,7 @@ def set_up(host):
     write_programs(host)
     host.write("/etc/systemd/system/dlock-alarm.timer.d/short.conf", "[Timer]\nOnBootSec=1s\nOnUnitActiveSec=4s\nAccuracySec=100ms\n")
     host.run("systemctl daemon-reload && systemctl start dlock-alarm.timer")
-    # The timer goes on although an empty directory has kept the service from starting.
+    # The timer goes on although the host had no program when it first fired.
     wait_until(lambda: host.unit("dlock-alarm.service", "ConditionTimestampMonotonic") != "0", "the timer to fire")
     host.write("/etc/dlock/alarm.d/note", '#!/bin/sh\nnote alarm "$(id -un): $(echo "$DLOCK_TEXT" | tr "\\n" " ")"\n', 0o755)
     host.run("systemctl enable dlock-alarm.timer")

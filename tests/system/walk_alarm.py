@@ -1,6 +1,6 @@
 """The alarm of a walk. Its messages must tell each problem of the model once, and then its end.
 
-The timer stays off. After each step, all members look at once, with the hasty dlockctl.
+The timer never fires. After each step, all members look at once, with the hasty dlockctl.
 """
 import json
 import re
@@ -8,7 +8,7 @@ import time
 from typing import NamedTuple
 
 import walk_problems
-from services import UNITS
+from services import UNITS, silence_alarm_timer
 from test_jobs import inside
 from walk_model import MEMBER, POWER
 from walk_problems import CAN_LOSE_DATA, Problem
@@ -23,6 +23,7 @@ def install(host):
     host.write("/etc/dlock/alarm.d/record", f"#!/bin/sh\nprintf '%s\\n%s\\0' $(date +%s.%N) \"$DLOCK_TEXT\" >>{SPOOL}\n", 0o755)
     host.write(f"{UNITS}/dlock-alarm.service.d/hasty.conf", "[Service]\nExecStart=\nExecStart=/usr/local/bin/hasty jobs --alarm\n")
     host.write(SPOOL, "", 0o666)
+    silence_alarm_timer(host)
 
 
 def take_messages(host):

@@ -2,6 +2,7 @@
  *
  *   command.c       dlockctl alarm: sets up a shipped program, tests it, removes it
  *   destination.c   checks the addresses or the URL for that command
+ *   default.c       mails root on a host without programs
  *   look.c          dlockctl jobs --alarm, which the timer starts: serves each program in turn
  *   announce.c      lets only one host send each message
  *   news.c          decides whether a message is due
@@ -18,6 +19,7 @@
  * message. Only command.c ends the command, because a look must release its lock and go on to the next program. */
 #pragma once
 
+#include "default.h"
 #include "deliver.h"
 #include "dlockctl/host/host.h"
 #include "files.h"

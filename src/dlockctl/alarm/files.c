@@ -43,14 +43,30 @@ static int is_wanted(const struct dirent *entry)
         return *name != '.' && name[strlen(name) - 1] != '~' && !strstr(name, ".dpkg-") && !strstr(name, ".ucf-");
 }
 
+const char *alarm_program_path(const char *program)
+{
+        return default_alarm_is(program) ? host_helper("alarm-mail") : alarm_config_path(ALARM_PROGRAMS, program);
+}
+
+static int list_default(const char ***ret_names)
+{
+        if (!default_alarm_can_send())
+                return 0;
+        *ret_names = (const char **)alloc_zeroed(2, sizeof(**ret_names));
+        (*ret_names)[0] = ALARM_DEFAULT;
+        return 1;
+}
+
 int alarm_list_programs(const char ***ret_names)
 {
         const char *path = alarm_config_path(ALARM_PROGRAMS, NULL);
         _cleanup_free_ struct dirent **entries = NULL;
         int count = scandir(path, &entries, is_wanted, alphasort);
 
-        if (count < 0)
-                return errno == ENOENT ? 0 : tool_fail(-1, "%s cannot be read: %s", path, strerror(errno));
+        if (count < 0 && errno != ENOENT)
+                return tool_fail(-1, "%s cannot be read: %s", path, strerror(errno));
+        if (count <= 0)
+                return list_default(ret_names);
         *ret_names = (const char **)alloc_zeroed((size_t)count + 1, sizeof(**ret_names));
         for (int i = 0; i < count; i++) {
                 (*ret_names)[i] = phrase("%s", entries[i]->d_name);

@@ -66,14 +66,12 @@ enum node_state {
         NODE_UNKNOWN, /* it is silent, and so is systemd. Such a look does not count */
 };
 
-static enum node_state find_node_state(enum host_role role)
+static enum node_state find_node_state(enum host_role role, bool may_be_witness)
 {
-        const char *list_started[] = { "list-units",
-                                       "--no-legend",
-                                       "--state=active,activating,failed",
-                                       "dlock-leader.service",
-                                       "dlock-follower@*.service",
-                                       NULL };
+        const char *states = may_be_witness ? "--state=activating,failed" : "--state=active,activating,failed";
+        const char *list_started[] = {
+                "list-units", "--no-legend", states, "dlock-leader.service", "dlock-follower@*.service", NULL
+        };
         const char *started_units = "";
 
         if (role != HOST_NO_NODE)
@@ -86,11 +84,11 @@ static enum node_state find_node_state(enum host_role role)
 }
 
 /* Only a failure that two looks in a row have seen is announced (ADD-ONS.md N6). */
-uint64_t outage_track_node(enum host_role role)
+uint64_t outage_track_node(enum host_role role, bool may_be_witness)
 {
         const uint64_t earlier_failure_wall_ms = read_time(FILE_FIRST_FAILURE); /* 0: the last look saw none */
 
-        switch (find_node_state(role)) {
+        switch (find_node_state(role, may_be_witness)) {
         case NODE_ANSWERS:
                 /* Remember whether it votes, because it cannot say that once it has failed. */
                 if (role == HOST_VOTER)

@@ -9,8 +9,9 @@
 #include "report/problems.h"
 
 /* Call it once in each look. If this host's node is a voter that has failed in this look and in the one before, it
- * returns since when, and else 0. */
-uint64_t outage_track_node(enum host_role role);
+ * returns since when, and else 0. A witness never answers. So if the host may be one, silence is not enough: systemd
+ * must have seen the failure. */
+uint64_t outage_track_node(enum host_role role, bool may_be_witness);
 
 /* These two let the program send a message if the outage has begun or ended, or if it lasts and a reminder is due.
  * "present" describes the outage, and is NULL if there is none now. They return EXIT_YES, or an exit status after

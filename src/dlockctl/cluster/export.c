@@ -243,7 +243,8 @@ static struct steps read_alarms(struct export_notes *notes)
         if (count < 0)
                 tool_exit(EXIT_USAGE);
         for (int i = 0; i < count; i++)
-                add_alarm(programs[i], &steps, notes);
+                if (!default_alarm_is(programs[i]))
+                        add_alarm(programs[i], &steps, notes);
 
         return steps;
 }
@@ -293,6 +294,9 @@ static void put_script(FILE *script, const struct export *export)
         put_steps(script, "service", export->services);
         put_jobs(script, export->jobs);
         put_steps(script, "alarm", export->alarms);
+        /* The new host has the default alarm by itself, so only its absence needs a step. */
+        if (default_alarm_is_turned_off())
+                export_script_put_step(script, "the default alarm", "alarm remove " ALARM_DEFAULT);
         export_script_end_steps(script);
 }
 

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "dlockctl/alarm/alarm.h"
 #include "dlockctl/host/job_units.h"
 #include "dlockctl/host/systemctl.h"
 #include "dlockctl/jobs/hosts.h"
@@ -265,6 +266,8 @@ static bool end_nodes(void)
                         had_any = true;
                 node_end(node.number, /* spared= */ NULL, "before-leave");
         }
+        /* The nodes have started this timer, even if it was not enabled. */
+        (void)SYSTEMCTL_TRY("stop", ALARM_TIMER);
         forget_members();
         return had_any;
 }
@@ -277,9 +280,7 @@ static void print_result(enum standing standing, bool had_units)
 
         tool_say("This host %s. Delete its crontab lines that use dlockctl.", state);
         if (had_units)
-                tool_say(
-                        "If it joins again, repeat \"job add\" or \"job apply\", "
-                        "\"service add\" and \"alarm add\" here.");
+                tool_say("If it joins again, repeat \"job add\" or \"job apply\", and \"service add\" here.");
 }
 
 /* For a node that could not remove itself. Returns the exit status. */

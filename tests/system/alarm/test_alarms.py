@@ -31,7 +31,7 @@ HERE = "10.77.0.254"
 SECRET = "/hooks/K7Q4M2XPRD"
 TICK_S = 10
 TIMER = f"[Timer]\nOnBootSec={TICK_S}s\nOnUnitActiveSec={TICK_S}s\nAccuracySec=100ms\n"
-(ADD_MAIL,) = section("dlock-alarms", "DESCRIPTION")
+(ADD_MAIL,) = section("dlock-alarms", "MAIL")
 LIST_PROBLEMS = section("dlock-troubleshooting", "BEGIN HERE")[0]
 CLONE_NEWNET = 0x40000000
 

@@ -202,7 +202,7 @@ def follow_jobs(story):
 
 def follow_alarms(story):
     first = story.hosts[0]
-    story.on_each_host(*section("dlock-alarms", "DESCRIPTION"))
+    story.on_each_host(*section("dlock-alarms", "MAIL"))
     story.checks["each host can send mail"] = lambda: all(sends_mail(host) for host in story.hosts[1:])
     first.write("/etc/nginx/sites-enabled/chat", "server { listen 127.0.0.1:8065; access_log /run/chat.log; return 200; }")
     type_in(first, "systemctl reload nginx; echo http://127.0.0.1:8065/hook >url.txt; echo http://127.0.0.1:8065/ntfy >ntfy-url.txt")
@@ -428,7 +428,7 @@ def uninstall(story):
         # A witness serves no clients, so the command cannot learn there that the node was removed.
         readme.type_in(last, leave, status=int("--witness" in invite[0]), answer="y\n")
         wait_for_voters(first, None, 2)
-    assert all(words in said for words in ("the jobs ", "the services ", "the alarms mail")), f"join must name what leave has disabled: {said}"
+    assert all(words in said for words in ("the jobs ", "the services ")), f"join must name what leave has disabled: {said}"
     for name in ("app", "vip", "redis-server", "postgresql"):
         wait_until(lambda name=name: len(story.hosts_that_run(name)) == 1 and not last.is_active(name), f"{name} on a host that stays")
     story.on_each_host(readme.PURGE)
@@ -444,6 +444,7 @@ PAGES = (follow_readme, follow_cluster, follow_jobs, follow_alarms, follow_locks
 LEFT_OUT = {
     "THREE HOSTS": "its lines are those of the README",
     "A MAIL FOR EACH TAKE-OVER": "test_takeover_mail.py runs it with a mail server of its own",
+    "TURN THE DEFAULT OFF": "test_default_mail.py runs it on a host without another alarm",
     "SET UP A NEW HOST": "test_export.py runs it for a reinstalled host",
     "UPGRADES IN TURN": "test_upgrade_in_turn.py runs it with an archive of its own",
     "A JOB BESIDE A SERVICE": "job/test_with_service.py runs it through faults",
