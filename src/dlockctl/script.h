@@ -17,8 +17,6 @@ int tool_fail(int code, const char *format, ...) _printf_(2, 3);
 /* The same, with an id of base/message.h, by which the journal explains the line. code 0: the program goes on. */
 int tool_fail_explained(int code, const char *id, const char *format, ...) _printf_(3, 4);
 #define tool_warn(...) ((void)tool_fail(0, __VA_ARGS__))
-/* Returns the beginning of what tool_fail or tool_warn has printed last, or "". */
-const char *tool_get_last_message(void);
 /* For a warning that many lines of a file can cause. Only the first of them gets it. */
 void tool_warn_once(const char *text);
 /* From now on, these lines begin with a place in the input, such as "site.jobs, line 3". NULL: with none. */

@@ -46,11 +46,6 @@ static bool is_own_failure(int code)
                code == PROGRAM_EXIT_NOT_FOUND;
 }
 
-bool unit_status_says_not_begun(int code)
-{
-        return is_own_failure(code) || job_unit_has_not_begun((uint64_t)code);
-}
-
 int unit_status_translate(int code)
 {
         bool is_failure = is_own_failure(code);

@@ -17,7 +17,5 @@ int unit_status_of_cause(int cause);
 void unit_status_note_run(void);
 /* Lets the unit end with JOB_UNIT_EXIT_AGAIN, whatever the status of the command was. */
 void unit_status_ask_for_restart(void);
-/* Takes the usual exit status of a start that has not run the command. True if the start has failed. */
-bool unit_status_says_not_begun(int code);
 /* Call it at the end of dlockctl, with the usual exit status. Returns the status to exit with. */
 int unit_status_translate(int code);

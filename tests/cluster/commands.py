@@ -8,8 +8,7 @@ from nodes import DLOCKCTL, DLOCKD, PATIENCE
 
 def inherited_variables():
     """MUTATION turns a planted bug on."""
-    # With an empty MAILTO, no result depends on whether this machine has sendmail.
-    return {name: os.environ[name] for name in ("PATH", "MUTATION") if name in os.environ} | {"MAILTO": ""}
+    return {name: os.environ[name] for name in ("PATH", "MUTATION") if name in os.environ}
 
 
 def variables_of(cluster, home, server=None):

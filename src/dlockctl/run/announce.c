@@ -3,8 +3,6 @@
 #include <syslog.h>
 
 #include "base/message.h"
-#include "base/os/clock.h"
-#include "dlockctl/jobs/failure_mail.h"
 #include "dlockctl/unit_status.h"
 
 /* Returns true if another client held the lock. A command that has started may have the same status by chance. */
@@ -20,7 +18,7 @@ static void print_message(const struct run_plan *plan, enum command_state comman
         const bool is_lost = report->code == LEASE_EXIT_LOST;
         const bool is_skipped = report->code == EXIT_SUCCESS && command == COMMAND_NOT_STARTED;
         const bool is_outage = is_lost || report->code == LEASE_EXIT_UNKNOWN;
-        const bool is_matter_for_alarm = is_outage ? !failure_mail_stands_in_for_alarm() : report->is_routine;
+        const bool is_matter_for_alarm = is_outage || report->is_routine;
         /* --quiet hides a refusal, but no error. */
         const bool is_hidden = plan->tool->quiet && is_refusal(command, report);
 
@@ -72,28 +70,8 @@ void announce_end(const struct run_plan *plan, const struct mail *mail, enum com
         if (has_run && code != 0 && unit_status_is_job())
                 tool_warn("%s failed with status %d", plan->label, code);
         /* A host that has not run the job sends no mail. */
-        const struct run_end end = atomic_load(&plan->shared->ending);
-        mail_close(mail, plan->label, has_run ? code : 0, has_run && end.killed_processes);
-}
-
-/* A timer starts its job at least once in each hour, and a broken start fails each time. cron would mail only once for
- * each due time. systemd sets TRIGGER_UNIT only if a timer has started the unit. */
-static bool is_extra_start(const char *schedule, uint64_t began_wall_ms)
-{
-        struct calendar calendar;
-
-        if (!getenv("TRIGGER_UNIT") || !calendar_parse(schedule, &calendar, NULL))
-                return false;
-
-        const int64_t due_s = calendar_latest(&calendar, (int64_t)(clock_wall_ms() / 1000));
-        return 1000 * (uint64_t)due_s + SCHEDULE_ON_TIME_MS < began_wall_ms;
-}
-
-void announce_failed_start(const struct run_plan *plan, int code, uint64_t began_wall_ms)
-{
-        const bool has_failed = code == LEASE_EXIT_UNKNOWN || unit_status_says_not_begun(code);
-
-        if (has_failed && unit_status_is_job() && plan->options->at &&
-            !is_extra_start(plan->options->at, began_wall_ms))
-                mail_failed_start(plan->lock, tool_get_last_message());
+        if (has_run)
+                mail_send(mail, plan->label, code);
+        else
+                mail_drop(mail);
 }

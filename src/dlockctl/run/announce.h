@@ -18,7 +18,5 @@ void announce_report(const struct run_plan *plan, const struct mail *mail, enum 
                      struct run_report *report);
 /* Returns the exit status of dlockctl for that report. */
 int announce_choose_status(const struct run_plan *plan, enum command_state command, const struct run_report *report);
-/* Tells systemd the exit status, and mails a failure. Call it last, even if there was no report. */
+/* Tells systemd the exit status, and mails the output. Call it last, even if there was no report. */
 void announce_end(const struct run_plan *plan, const struct mail *mail, enum command_state command, int code);
-/* Call it last, if the command was not started. It mails why, if that is a failure of a job with a timer. */
-void announce_failed_start(const struct run_plan *plan, int code, uint64_t began_wall_ms);

@@ -5,7 +5,8 @@
  * child_start() passes only these three descriptors, the two pipes are given as paths in /proc. The script opens them,
  * goes to the background, and its first process exits. So mail_open() waits only until the pipes are open.
  *
- * After a failed run, mail_close() sends a subject on the socket. Without a subject, the script mails nothing. */
+ * After a run, the socket gets one line: a word that says when to mail, and the subject. The word is "always" or
+ * "if-output". Without that line, the script mails nothing. */
 #include "mail.h"
 
 #include <fcntl.h>
@@ -16,14 +17,9 @@
 #include <sys/stat.h>
 
 #include "base/os/child.h"
-#include "base/os/file.h"
 #include "base/phrase.h"
 #include "dlockctl/host/host.h"
-#include "dlockctl/host/job_units.h"
-#include "dlockctl/jobs/failure_mail.h"
-#include "dlockctl/jobs/units.h"
 #include "dlockctl/unit_status.h"
-#include "report/words.h"
 
 /* The script waits 2 seconds for the end of each stream, and 26 for sendmail. */
 #define SCRIPT_MS 31000
@@ -42,12 +38,12 @@ static const char *describe_descriptor(int fd)
         return phrase("/proc/%d/fd/%d", getpid(), fd);
 }
 
-/* Without MAILTO, the job's user gets the mail, as under cron. An alarm would make that a second message. */
+/* As under cron, an empty MAILTO turns the mail off. A line of a crontab is no job's unit: cron mails its output. */
 static bool is_mail_wanted(void)
 {
-        if (!unit_status_is_job() || failure_mail_is_off())
-                return false;
-        return getenv("MAILTO") || failure_mail_stands_in_for_alarm();
+        const char *to = getenv("MAILTO");
+
+        return unit_status_is_job() && to && to[strspn(to, " \t")] != '\0';
 }
 
 struct mail mail_open(void)
@@ -68,45 +64,31 @@ struct mail mail_open(void)
         return r == 0 ? (struct mail){ output[1], errors[1], ends[0] } : (struct mail){ -1, -1, -1 };
 }
 
-/* Without mail, all descriptors are -1. The calls here and in mail_close() then fail, and change nothing. */
+/* Without mail, all descriptors are -1. The calls here and in close_with_order() then fail, and change nothing. */
 void mail_take_output(const struct mail *mail)
 {
         (void)dup2(are_streams_apart() ? mail->errors : mail->output, STDERR_FILENO);
         (void)dup2(mail->output, STDOUT_FILENO);
 }
 
-/* With the subject "", nothing is mailed. */
-static void close_with_subject(const struct mail *mail, const char *subject)
+static void close_with_order(const struct mail *mail, const char *order)
 {
         (void)close(mail->output);
         (void)close(mail->errors);
-        (void)send(mail->socket, subject, strlen(subject), MSG_NOSIGNAL);
+        (void)send(mail->socket, order, strlen(order), MSG_NOSIGNAL);
         if (shutdown(mail->socket, SHUT_WR) == 0)
                 (void)poll(&(struct pollfd){ .fd = mail->socket, .events = POLLIN }, 1, SCRIPT_MS);
 }
 
-void mail_close(const struct mail *mail, const char *job, int status, bool has_killed_processes)
+void mail_send(const struct mail *mail, const char *job, int status)
 {
-        const char *subject = "";
-
-        if (status != 0) {
-                subject = phrase("%s failed on %s with status %d\n", job, host_own_name(), status);
-        } else if (has_killed_processes && mail->socket >= 0 && !failure_mail_has_alarm()) {
-                subject = phrase("%s left processes behind on %s, and they were killed\n", job, host_own_name());
-        }
-        close_with_subject(mail, subject);
+        if (status == 0)
+                close_with_order(mail, phrase("if-output output of %s on %s\n", job, host_own_name()));
+        else
+                close_with_order(mail, phrase("always %s failed on %s with status %d\n", job, host_own_name(), status));
 }
 
-void mail_failed_start(const char *job, const char *reason)
+void mail_drop(const struct mail *mail)
 {
-        if (failure_mail_has_alarm())
-                return;
-
-        const struct mail mail = mail_open();
-
-        if (mail.socket < 0)
-                return;
-        (void)dprintf(mail.output, "The command was not started. %s\nMore: journalctl -u %s\n", reason,
-                      words_quote(job_unit(job, "service") ?: "dlock-job-*"));
-        close_with_subject(&mail, phrase("%s could not start on %s\n", job, host_own_name()));
+        close_with_order(mail, "");
 }

@@ -1,12 +1,9 @@
-/* mail.h - mails the end of a failed run's output to $MAILTO, for a job with a timer. Without that variable and
- * without an alarm, the job's user gets the mail, as under cron.
+/* mail.h - mails the output of a run to $MAILTO, as cron does, for a job with a timer.
  * Only the host of that run sends a mail, and the mailer changes no result (ADD-ONS.md L19, L56).
  *
- * The script job-mail copies the output to the journal, and keeps its end. Like dlockctl, it runs as the job's user.
+ * The script job-mail copies the output to the journal, and keeps it. Like dlockctl, it runs as the job's user.
  * A program of root could read the journal instead, but would get the job's variables, such as LD_LIBRARY_PATH. */
 #pragma once
-
-#include <stdbool.h>
 
 /* All are -1 if no mail is wanted, or the script cannot be started. */
 struct mail {
@@ -18,8 +15,8 @@ struct mail {
 struct mail mail_open(void);
 /* In the guardian: its output, and so that of the command, goes to the script from now on. */
 void mail_take_output(const struct mail *mail);
-/* Waits some seconds at most for the script. status: of the run; 0: it has succeeded, or there was none.
- * Killed processes are mailed only if this host has no alarm, which would report them. */
-void mail_close(const struct mail *mail, const char *job, int status, bool has_killed_processes);
-/* Mails that this host could not start the command, unless it has an alarm. It needs no mail_open(). */
-void mail_failed_start(const char *job, const char *reason);
+/* Call one of these two last. They wait some seconds at most for the script.
+ * After a run with the status 0, a mail is sent only if there was output. */
+void mail_send(const struct mail *mail, const char *job, int status);
+/* For a start that has not run the command. */
+void mail_drop(const struct mail *mail);

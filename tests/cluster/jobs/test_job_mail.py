@@ -1,5 +1,6 @@
 """L19: which starts of a job mail their output. tests/system/alarm/test_failures.py has systemd and exim4."""
 import contextlib
+import email.policy
 import os
 import pathlib
 import shutil
@@ -8,11 +9,12 @@ import subprocess
 import time
 
 from commands import tool
+from job_runs import HOST
 from kinds import takes_long
 from nodes import DLOCKCTL, PATIENCE, ROOT, Cluster
 from runs import environment_of
 
-RECORD = 'printf "%s\\n" "$(cat)" "$DLOCK_SUBJECT" "$DLOCK_TEXT" >>"${0%/*}/sent"'
+RECORD = 'printf "%s\\n" "$(cat)" "$DLOCK_SUBJECT" "$(cat <&3)" >>"${0%/*}/sent"'
 
 
 class Host:
@@ -45,22 +47,20 @@ class Host:
         return process.returncode, journal, mail
 
 
-def test_only_a_failed_run_mails_the_end_of_its_output():
+def test_only_the_host_of_a_run_mails_its_output():
     with Cluster(followers=0) as cluster:
         host = Host(cluster)
         status, journal, (to, subject, *lines) = host.run("backup", "seq 99; echo no space >&2; exit 119")
         assert (status, to, subject) == (119, "ann", f"backup failed on {os.uname().nodename} with status 119")
         printed = journal.decode().splitlines()
         printed.remove("dlockctl: backup failed with status 119")
-        assert lines == [*map(str, range(51, 100)), "no space"] and printed == [*map(str, range(1, 100)), "no space"]
+        assert lines == [*map(str, range(1, 100)), "no space"] and printed == [*map(str, range(1, 100)), "no space"]
         assert host.run("backup", "false")[::2] == (0, [])
-        assert host.run("fine", "echo done") == (0, b"done\n", [])
         assert host.run("unwanted", "false", MAILTO="")[::2] == host.run("cron", "false", DLOCK_JOB_UNIT=None)[::2] == (1, [])
         assert tool(cluster, "lock", "held")[0] == 0 and host.run("held", "false", "--try")[::2] == (119, [])
         assert host.run("binary", r"printf 'a\0b\377c\033[31md\302\233\r\n\303\244\re'; false")[2][2:] == ["ab\\xffcd", "\u00e4", "e"]
         mixed = b"Gr\xf6\xdfe \xe2\x82\xac \xe2\x82 \xed\xa0\x80 \xc0\xaf \xf0\x9f\x94\x92 \xf4\x90\x80\x80"
         assert host.run("mixed", b"echo '%s'; false" % mixed, PERL_UNICODE="")[2][2:] == [mixed.decode(errors="backslashreplace")]
-        assert 15000 < len("".join(host.run("wide", "seq -s , 100000; false")[2])) < 16384
 
         stopped = host.start("stopped", "echo begun; exec sleep 600")
         assert stopped.stdout.readline() == b"begun\n"
@@ -74,14 +74,52 @@ def test_only_a_failed_run_mails_the_end_of_its_output():
         assert b"no output is mailed\nran\n" in host.run("alone", "echo ran")[1]
 
 
-def test_a_start_that_fails_is_mailed_once_for_its_due_time():
+def test_a_successful_run_mails_only_if_it_has_printed_something():
     with Cluster(followers=0) as cluster:
         host = Host(cluster)
-        status, _, (to, subject, reason, more) = host.run("backup", "true", "--try", DLOCK_SERVER="/nowhere")
-        assert (status, to, subject) == (223, "ann", f"backup could not start on {os.uname().nodename}")
-        assert "/nowhere" in reason and more == "More: journalctl -u dlock-job-backup.service", (reason, more)
-        assert host.run("backup", "true", "--try", DLOCK_SERVER="/nowhere", TRIGGER_UNIT="dlock-job-backup.timer")[::2] == (223, [])
-        assert host.run("backup", "true", "--try", DLOCK_SERVER="/nowhere", MAILTO="")[::2] == (223, [])
+        assert host.run("report", "echo 3 disks are full") == (0, b"3 disks are full\n", ["ann", f"output of report on {HOST}", "3 disks are full"])
+        assert host.run("report", "echo again")[::2] == (0, []), "a skip prints a line, but is no run"
+        assert host.run("warning", "echo careful >&2")[2][2:] == ["careful"]
+        assert host.run("silent", "true") == (0, b"", [])
+        assert host.run("failed", "false")[2][2:] == ["The run has printed nothing."]
+        for number, variables in enumerate([{"MAILTO": ""}, {"MAILTO": " "}, {"MAILTO": None}, {"DLOCK_JOB_UNIT": None}]):
+            assert host.run(f"off{number}", "echo done", **variables) == (0, b"done\n", []), variables
+        assert host.run("unasked", "false", MAILTO=None)[::2] == (1, [])
+        assert host.run("away", "true", "--try", DLOCK_SERVER="/nowhere")[::2] == (223, [])
+        assert host.run("forged", r"printf '\n=always forged'")[2][1:] == [f"output of forged on {HOST}", "", "=always forged"]
+
+
+def host_with_sendmail(cluster):
+    """It has the real alarm-mail. Its sendmail records the arguments in one line, and then the mail."""
+    sendmail = cluster.directory / "sendmail"
+    sendmail.write_text(f'#!/bin/sh\n(IFS="|"; echo "$*"; cat) >{cluster.directory}/libexec/dlock/sent\n')
+    sendmail.chmod(0o755)
+    return Host(cluster, f'PATH={cluster.directory}:$PATH exec sh {ROOT}/src/dlockctl/alarm/alarm-mail "$@"')
+
+
+def parse(sent):
+    return email.message_from_string("\n".join(sent[1:]), policy=email.policy.default)
+
+
+def test_a_mail_has_the_whole_output_or_says_how_much_it_lacks():
+    with Cluster(followers=0) as cluster:
+        host = host_with_sendmail(cluster)
+        for size in 1_000_000, 1_000_001, 6_000_000:
+            _, journal, sent = host.run(f"job{size}", f"seq 1000000 | head -c {size}")
+            printed = journal[:size].decode()
+            gap = f"\n[dlock has left out {size - 1_000_000} bytes here]\n" if size > 1_000_000 else ""
+            assert journal[size:].startswith(b"sendmail has accepted"), journal[size:]
+            assert parse(sent).get_content().strip() == (printed[:500_000] + gap + printed[-500_000:]).strip(), size
+        sent = host.run("binary", r"head -c 3000000 /dev/zero | tr '\0' '\377'")[2]
+        assert max(map(len, sent)) <= 998 and parse(sent).get_content().count("\\xff") == 1_000_000
+
+
+def test_no_variable_and_no_output_adds_a_header_or_an_option():
+    with Cluster(followers=0) as cluster:
+        sent = host_with_sendmail(cluster).run("report", "echo Bcc: eve; echo .; echo end", MAILTO="ann, bob@example.org\n-oQ/tmp *",
+                                               MAILFROM="shop\nBcc: eve", DLOCK_TEXT="other")[2]
+        assert sent[0].endswith("|--|ann|bob@example.org|-oQ/tmp|*"), sent
+        assert "Bcc" not in parse(sent) and parse(sent).get_content().split("\n") == ["Bcc: eve", ".", "end"], sent
 
 
 def test_output_and_errors_stay_apart_if_they_lead_to_different_files():
@@ -94,10 +132,7 @@ def test_output_and_errors_stay_apart_if_they_lead_to_different_files():
 
 def test_mailfrom_sets_the_sender():
     with Cluster(followers=0) as cluster:
-        sendmail = cluster.directory / "sendmail"
-        sendmail.write_text(f'#!/bin/sh\n(IFS="|"; echo "$*"; cat) >{cluster.directory}/libexec/dlock/sent\n')
-        sendmail.chmod(0o755)
-        host = Host(cluster, f'PATH={cluster.directory}:$PATH exec sh {ROOT}/src/dlockctl/alarm/alarm-mail "$@"')
+        host = host_with_sendmail(cluster)
         assert host.run("none", "false")[2][:2] == ["-odi|-i|-F|dlock|--|ann", "To: ann"]
         for number, (given, header) in enumerate([("cron@example.org",) * 2, ("The shop\n <cron@example.org>", "The shop <cron@example.org>")]):
             assert host.run(f"job{number}", "false", MAILFROM=given)[2][:3] == [
