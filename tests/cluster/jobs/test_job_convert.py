@@ -60,11 +60,12 @@ def test_the_column_of_users_lets_crontabs_be_joined():
 
 
 def test_each_difference_from_cron_is_told_once():
-    mail, zone, each_host = "does not mail the output of a successful run", "cron ignored CRON_TZ", "lines of /etc/crontab"
+    mail, zone, each_host = "mails the output only with MAILTO", "cron ignored CRON_TZ", "lines of /etc/crontab"
     for text, expected in {
         "@daily root a >/dev/null 2>&1\n@daily root b 2>&1 | logger\n# CRON_TZ=UTC\nCRON_TZX=1\n": [],
         'MAILTO=""\n@daily root a\n': [],
-        'MAILTO=""\n@daily root a\nMAILTO=ops\n@daily root b\n': [(4, mail)],
+        'MAILTO=""\n@daily root a\nMAILTO=ops\n@daily root b\n': [],
+        '@daily root a\nMAILTO=ops\n@daily root b\n': [(1, mail)],
         "@daily root a >/dev/null\n": [(1, mail)],
         "@daily root a 2>&1 || b\n": [(1, mail)],
         "CRON_TZ = No/Where\n@daily root cd / && run-parts --report /etc/cron.daily\n": [(2, mail), (1, zone), (2, each_host)],

@@ -1,10 +1,12 @@
 """From Debian's cron to dlockctl job apply, as the guide and the messages advise."""
+import re
 import sys
 
 import layer
 from base import LAB, SUITE
 from dlock import ROOT, one_host, three_hosts
 from lab import wait_until
+from test_alarms import make_root_an_alias
 
 sys.path.append(str(ROOT / "tests"))
 from guides import section
@@ -31,12 +33,14 @@ def test_two_crontabs_are_combined_and_keep_their_users_and_variables(labs):
     host = one_host(labs)
     host.write("/usr/local/bin/note", '#!/bin/sh\necho "$(id -un) ${SECRET-none}" >/var/tmp/$1\n', 0o755)
     host.run("crontab -u www-data -", stdin="SECRET=web\n@yearly note web\n")
-    host.write("/etc/cron.d/site", "@yearly root note site\n#Ansible: tägliche Post\n@yearly root echo good news | mail -E ann\n")
+    host.write("/etc/cron.d/site", "@yearly root note site\n#Ansible: tägliche Post\n@yearly root echo good news\n")
     done = host.run("set -e; cd; crontab -l -u www-data | dlockctl job export --from - --user www-data --user-column >cron.jobs\n"
                     "dlockctl job export --from /etc/cron.d/site >>cron.jobs")
-    assert "pipe it to mail" in done.stderr
+    advised = re.search(r"put a line such as (\S+) above", done.stderr)[1]
+    host.run(f"sed -i '/^#Ansible/i {advised}' ~/cron.jobs")
+    make_root_an_alias(host)
 
-    host.run("crontab -r -u www-data; rm /etc/cron.d/site; id ann || useradd -m ann; systemctl start exim4; dlockctl job apply ~/cron.jobs")
+    host.run("crontab -r -u www-data; rm /etc/cron.d/site; systemctl start exim4; dlockctl job apply ~/cron.jobs")
     for name in "www-data.note", "note", "tägliche-Post":
         host.run(f"dlockctl job run {name}")
     assert host.out("cat /var/tmp/web /var/tmp/site") == "www-data web\nroot none"

@@ -105,12 +105,12 @@ static void note_first(unsigned *first_line, const struct crontab *file)
 
 static void note_job(struct differences *differences, const struct crontab *file, const char *path, const char *command)
 {
-        const char *recipient = crontab_get(&file->variables, "MAILTO");
-        const bool is_mail_off = recipient && recipient[0] == '\0';
+        /* Without MAILTO, cron mails the output to the job's user. */
+        const bool has_mailto = crontab_get(&file->variables, "MAILTO") != nullptr;
         /* This finds Debian's lines in a copy of /etc/crontab. */
         const bool runs_cron_directory = strstr(command, "run-parts") && strstr(command, "/etc/cron.");
 
-        if (!is_mail_off && !hides_its_output(command))
+        if (!has_mailto && !hides_its_output(command))
                 note_first(&differences->mailed_output, file);
         if (runs_cron_directory || strcmp(path, "/etc/crontab") == 0)
                 note_first(&differences->work_of_each_host, file);
@@ -120,8 +120,8 @@ static void warn_of(const struct differences *differences)
 {
         if (differences->mailed_output > 0)
                 tool_warn(
-                        "line %u: unlike cron, dlock does not mail the output of a successful run; if you need it, "
-                        "pipe it to mail",
+                        "line %u: unlike cron, dlock mails the output only with MAILTO; if you need it, "
+                        "put a line such as MAILTO=root above",
                         differences->mailed_output);
         if (differences->zone > 0)
                 tool_warn(
