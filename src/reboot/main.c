@@ -51,12 +51,7 @@ static int ask_for_reboot(const struct settings *settings)
                 (void)unlink(NEED_FILE_OF_PERSON);
                 return print_failure("dlock-reboot.service does not start");
         }
-        if (settings->has_window)
-                (void)printf("This host reboots when it is its turn, between %02u:%02u and %02u:%02u.\n",
-                             settings->window_begin / 60, settings->window_begin % 60, settings->window_end / 60,
-                             settings->window_end % 60);
-        else
-                (void)printf("This host reboots when it is its turn.\n");
+        (void)printf("This host reboots when it is its turn%s.\n", window_describe(&settings->window));
         (void)printf(
                 "\"dlockctl show %s\" shows the turns, "
                 "and \"systemctl status dlock-reboot\" what this host waits for.\n",

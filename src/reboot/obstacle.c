@@ -54,13 +54,12 @@ static bool window_is_open(const struct settings *settings)
         struct tm local;
 
         tzset(); /* the host may be in another time zone since this process began */
-        return localtime_r(&now, &local) &&
-               reboot_window_is_open(settings, (unsigned)(local.tm_hour * 60 + local.tm_min));
+        return localtime_r(&now, &local) && window_is_open_at(&settings->window, &local);
 }
 
 static const char *describe_closed_window(const struct settings *settings)
 {
-        return phrase("waits for %02u:%02u", settings->window_begin / 60, settings->window_begin % 60);
+        return phrase("waits for %s", window_describe_begin(&settings->window));
 }
 
 /* A host with an unfinished package may be unable to boot, so it must not reboot (ADD-ONS.md O19). */

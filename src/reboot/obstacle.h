@@ -7,7 +7,7 @@
  * An obstacle that stays would keep the host from its reboot for ever. So the stall_ functions report it to people,
  * usually once the reboot is "overdue": it has been needed for a day. There is one report, which each new one replaces.
  *
- * Two settings matter here. The "window" is the time of day in which a reboot may begin. The "patience" is how long a
+ * Two settings matter here. The "window" is the time in which a reboot may begin. The "patience" is how long a
  * host waits for something that should end by itself. */
 #pragma once
 

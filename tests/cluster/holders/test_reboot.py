@@ -6,6 +6,7 @@ import os
 import re
 import shlex
 import socket
+import time
 from types import SimpleNamespace
 
 from asking import Waiter, give_back, history, shown, take, wait_for_queue
@@ -253,6 +254,15 @@ def test_the_turn_of_a_host_lasts_until_its_own_node_has_caught_up():
             silent.close()
             assert host.process.wait(PATIENCE) == 0, host.log()
             assert tool(cluster, "check", "reboot")[0] == 1
+
+
+@needs_root
+def test_a_host_waits_for_a_day_of_its_window():
+    """No change of the date during the test reaches that day."""
+    day = time.strftime("%a", time.gmtime(time.time() + 3 * 24 * 3600))
+    with Cluster(followers=0) as cluster, Host(cluster, settings=f"window = {day}", needs_reboot=True) as host:
+        wait_until(lambda: f"waits for {day} 00:00" in host.log(), host.log)
+        assert tool(cluster, "check", "reboot")[0] == 1 and not host.has("reboots")
 
 
 @needs_root

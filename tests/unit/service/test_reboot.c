@@ -39,28 +39,67 @@ TEST(shipped_settings_are_the_defaults)
         ck_assert_str_eq(defaults.lock, "reboot");
         ck_assert_uint_eq(settings.hosts, 1);
         ck_assert_uint_eq(defaults.hosts, 1);
-        ck_assert(!settings.has_window && !defaults.has_window);
+        ck_assert_str_eq(window_describe(&settings.window), "");
+        ck_assert_str_eq(window_describe(&defaults.window), "");
         ck_assert_uint_eq(settings.patience_ms, 1800000);
         ck_assert_uint_eq(defaults.patience_ms, 1800000);
+}
+
+enum day { SUNDAY, MONDAY, TUESDAY, WEDNESDAY, THURSDAY, FRIDAY, SATURDAY };
+
+static bool is_open(enum day day, int minute)
+{
+        const struct tm local = { .tm_wday = (int)day, .tm_hour = minute / 60, .tm_min = minute % 60 };
+
+        return window_is_open_at(&settings.window, &local);
 }
 
 TEST(window_has_its_begin_and_not_its_end)
 {
         ck_assert_int_eq(load("[reboot]\nwindow = 02:00-05:30\nhosts = 3\n"), 0);
         ck_assert_uint_eq(settings.hosts, 3);
-        ck_assert(!reboot_window_is_open(&settings, 119));
-        ck_assert(reboot_window_is_open(&settings, 120));
-        ck_assert(reboot_window_is_open(&settings, 329));
-        ck_assert(!reboot_window_is_open(&settings, 330));
+        ck_assert(!is_open(MONDAY, 119));
+        ck_assert(is_open(MONDAY, 120));
+        ck_assert(is_open(MONDAY, 329));
+        ck_assert(!is_open(MONDAY, 330));
 }
 
 TEST(window_goes_over_midnight)
 {
         ck_assert_int_eq(load("[reboot]\nwindow = 23:00-01:00\n"), 0);
-        ck_assert(reboot_window_is_open(&settings, 23 * 60));
-        ck_assert(reboot_window_is_open(&settings, 0));
-        ck_assert(!reboot_window_is_open(&settings, 60));
-        ck_assert(!reboot_window_is_open(&settings, 12 * 60));
+        ck_assert(is_open(MONDAY, 23 * 60));
+        ck_assert(is_open(MONDAY, 0));
+        ck_assert(!is_open(MONDAY, 60));
+        ck_assert(!is_open(MONDAY, 12 * 60));
+}
+
+TEST(window_opens_only_on_its_days)
+{
+        ck_assert_int_eq(load("[reboot]\nwindow = wed,Fri-MON 04:00-06:00\n"), 0);
+        for (enum day day = SUNDAY; day <= SATURDAY; day++) {
+                ck_assert_int_eq(is_open(day, 5 * 60), day != TUESDAY && day != THURSDAY);
+                ck_assert(!is_open(day, 3 * 60) && !is_open(day, 6 * 60));
+        }
+        ck_assert_str_eq(window_describe_begin(&settings.window), "Mon,Wed,Fri,Sat,Sun 04:00");
+        ck_assert_str_eq(window_describe(&settings.window), ", on Mon,Wed,Fri,Sat,Sun, between 04:00 and 06:00");
+}
+
+TEST(window_over_midnight_belongs_to_its_first_day)
+{
+        ck_assert_int_eq(load("[reboot]\nwindow = Sat 23:00-01:00\n"), 0);
+        ck_assert(is_open(SATURDAY, 23 * 60) && is_open(SUNDAY, 59));
+        ck_assert(!is_open(SATURDAY, 59) && !is_open(SUNDAY, 60) && !is_open(SUNDAY, 23 * 60));
+}
+
+TEST(window_without_times_lasts_whole_days)
+{
+        ck_assert_int_eq(load("[reboot]\nwindow = Sat,Sun\n"), 0);
+        ck_assert(is_open(SATURDAY, 0) && is_open(SUNDAY, 24 * 60 - 1));
+        ck_assert(!is_open(FRIDAY, 24 * 60 - 1) && !is_open(MONDAY, 0));
+        ck_assert_str_eq(window_describe(&settings.window), ", on Sat,Sun");
+
+        ck_assert_int_eq(load("[reboot]\nwindow = any\n"), 0);
+        ck_assert(is_open(FRIDAY, 24 * 60 - 1) && is_open(MONDAY, 0));
 }
 
 TEST(wrong_settings_are_refused)
@@ -71,6 +110,13 @@ TEST(wrong_settings_are_refused)
                                              "window = 02:00",
                                              "window = 02:00-02:00",
                                              "window = 02:00-05:00x",
+                                             "window = Sunday",
+                                             "window = Sat,",
+                                             "window = Sat-",
+                                             "window = Sat Sun",
+                                             "window = Sat04:00-06:00",
+                                             "window = Sat 04:00",
+                                             "window = 04:00-06:00 Sat",
                                              "hosts = 0",
                                              "hosts = 4097",
                                              "hosts = two",
