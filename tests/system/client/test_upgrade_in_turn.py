@@ -44,17 +44,23 @@ def publish(hosts, packages):
         host.run(["sh", "-ec", INDEX])
 
 
-def publish_shop(hosts, version, program=WELL, postinst=RESTART):
-    files = {"DEBIAN/control": f"Package: shop\nVersion: {version}\nArchitecture: all\nMaintainer: lab <lab@localhost>\nDescription: a server\n",
-             "DEBIAN/postinst": f"#!/bin/sh -e\n{postinst}\n", "usr/bin/shop": f"#!/bin/sh\n{program}\n",
-             "usr/lib/systemd/system/shop.service": UNIT}
+def make_package(directory, package, version, files):
+    control = f"Package: {package}\nVersion: {version}\nArchitecture: all\nMaintainer: lab <lab@localhost>\nDescription: a test\n"
+    tree = pathlib.Path(directory) / f"{package}_{version}"
+    for name, text in {"DEBIAN/control": control, **files}.items():
+        (tree / name).parent.mkdir(parents=True, exist_ok=True)
+        (tree / name).write_text(text)
+        (tree / name).chmod(0o755 if text.startswith("#!") else 0o644)
+    return build(tree)
+
+
+def publish_shop(hosts, version, program=WELL, postinst=RESTART, mailer=1):
+    """Each version of the package "mailer" changes its file in /etc."""
+    shop = {"DEBIAN/postinst": f"#!/bin/sh -e\n{postinst}\n", "usr/bin/shop": f"#!/bin/sh\n{program}\n",
+            "usr/lib/systemd/system/shop.service": UNIT}
+    settings = {"DEBIAN/conffiles": "/etc/mailer.conf\n", "etc/mailer.conf": f"version = {mailer}\n"}
     with tempfile.TemporaryDirectory() as directory:
-        tree = pathlib.Path(directory) / f"shop_{version}"
-        for name, text in files.items():
-            (tree / name).parent.mkdir(parents=True, exist_ok=True)
-            (tree / name).write_text(text)
-            (tree / name).chmod(0o755 if text.startswith("#!") else 0o644)
-        publish(hosts, [build(tree)])
+        publish(hosts, [make_package(directory, "shop", version, shop), make_package(directory, "mailer", mailer, settings)])
 
 
 def publish_newer_dlock(hosts):
@@ -78,7 +84,7 @@ def set_up(labs):
 
     def prepare(host):
         host.write("/etc/apt/sources.list", SOURCE)
-        host.run(f"dpkg -i {LAB}/unattended-upgrades_*.deb {ARCHIVE}/shop_1.deb", bound=300)
+        host.run(f"dpkg -i {LAB}/unattended-upgrades_*.deb {ARCHIVE}/shop_1.deb {ARCHIVE}/mailer_1.deb", bound=300)
         host.write(f"/etc/default/dlock-job-upgrade-{host.name}", "SOAK=2\n", 0o600)
         host.run(["sh", "-ec", SET_UP.replace("'0 4 * * *'", "'0 4 29 2 *' --ttl 1min") + "sync --file-system /"])
     lab.each(prepare)
@@ -165,6 +171,33 @@ def test_a_host_that_cannot_upgrade_raises_the_alarm_and_stops_no_other(labs):
     succeeds(run)
     assert versions(hosts) == ["2", "2", "1"] and not subjects_of_problems(a)
     assert a.out("SOAK=1h upgrade-in-turn", bound=300).endswith("No package needed an upgrade.") and is_free(a)
+
+
+def test_a_package_with_an_edited_file_is_told_and_stops_no_other_host(labs):
+    hosts = a, b, _ = set_up(labs)
+    a.run("echo 'relay = mail' >>/etc/mailer.conf")
+    kept = "kept back, because their files in /etc were edited: mailer."
+    publish_shop(hosts, 2, mailer=2)
+    fails(a, kept, "This host is healthy")
+    assert is_free(a)
+    succeeds(start(b))
+    assert versions(hosts) == ["2", "2", "1"] and versions(hosts, "mailer") == ["1", "2", "1"]
+
+    # With nothing else to install, unattended-upgrade exits with 0.
+    fails(a, kept, "No package needed an upgrade")
+    assert is_free(a)
+
+    # The kept package hides no bad one.
+    publish_shop(hosts, 3, postinst="exit 1", mailer=2)
+    fails(a, "No other host")
+    assert turns(a)["host"] == "a"
+
+    publish_shop(hosts, 4, mailer=2)
+    a.run("apt-mark hold mailer")
+    succeeds(start(a))
+    a.run("apt-mark unhold mailer && apt-get install mailer", stdin="N\n")
+    succeeds(start(a))
+    assert versions([a], "mailer") == ["2"] and is_free(a) and not subjects_of_problems(a)
 
 
 def test_a_host_that_loses_its_power_in_dpkg_keeps_its_turn_and_dlock_is_upgraded_too(labs):
