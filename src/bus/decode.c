@@ -191,7 +191,7 @@ int decode_unit(sd_bus_message *reply, struct unit *unit, const char **ret_name)
 /* A job has its id, its unit, its type and its state, and then the paths of the job and of the unit. */
 #define JOB_TYPE "(usssoo)"
 
-int decode_has_process(sd_bus_message *reply, bool (*accepts)(const char *command_line))
+int decode_processes(sd_bus_message *reply, void (*each)(const char *command_line, void *data), void *data)
 {
         int r = libsystemd.sd_bus_message_enter_container(reply, SD_BUS_TYPE_ARRAY, PROCESS_TYPE);
 
@@ -199,8 +199,8 @@ int decode_has_process(sd_bus_message *reply, bool (*accepts)(const char *comman
                 const char *command_line;
 
                 r = libsystemd.sd_bus_message_read(reply, PROCESS_TYPE, NULL, NULL, &command_line);
-                if (r > 0 && accepts(command_line))
-                        return 1;
+                if (r > 0)
+                        each(command_line, data);
         }
         return r;
 }

@@ -25,9 +25,9 @@ int decode_property(sd_bus_message *reply, FILE *file);
 /* Reads the next unit from the reply to ListUnitsByNames or ListUnitsByPatterns. It does not set unit->name. *ret_name
  * points into the reply, and ret_name may be NULL. Returns -EBADMSG at the end of the list. */
 int decode_unit(sd_bus_message *reply, struct unit *unit, const char **ret_name);
-/* Reads the reply to GetUnitProcesses. Returns 1 if the function accepts one of the command lines, and otherwise 0. */
-int decode_has_process(sd_bus_message *reply, bool (*accepts)(const char *command_line));
-/* Adds the jobs in the reply to ListJobs or GetJobAfter to the list. */
+/* Reads the reply to GetUnitProcesses. It calls the function with each command line. */
+int decode_processes(sd_bus_message *reply, void (*each)(const char *command_line, void *data), void *data);
+/* Adds the jobs in the reply to ListJobs, GetJobAfter or GetJobBefore to the list. */
 int decode_jobs(sd_bus_message *reply, struct systemd_jobs *jobs);
 /* Adds what a PropertiesChanged signal says to "signals". What cannot be read stays as it was. */
 void decode_changes(sd_bus_message *signal, struct unit_signals *signals);

@@ -329,7 +329,8 @@ size_t systemd_list_units(struct systemd *systemd, const char *pattern, struct u
         return count;
 }
 
-bool systemd_has_process(struct systemd *systemd, const char *unit, bool (*accepts)(const char *command_line))
+void systemd_visit_processes(struct systemd *systemd, const char *unit,
+                             void (*each)(const char *command_line, void *data), void *data)
 {
         _cleanup_message_ sd_bus_message *call = nullptr, *reply = nullptr;
         int r = new_call(systemd, "GetUnitProcesses", &call);
@@ -339,10 +340,9 @@ bool systemd_has_process(struct systemd *systemd, const char *unit, bool (*accep
         if (r >= 0)
                 r = send_call(systemd, call, &reply);
         if (r >= 0)
-                r = decode_has_process(reply, accepts);
+                r = decode_processes(reply, each, data);
         if (r < 0)
                 systemd->error = r;
-        return r > 0;
 }
 
 /* --- reading the jobs --- */
@@ -368,12 +368,12 @@ static void free_refusal(sd_bus_error *refusal)
                 libsystemd.sd_bus_error_free(refusal);
 }
 
-struct systemd_jobs systemd_list_jobs_behind(struct systemd *systemd, uint32_t job)
+static struct systemd_jobs list_neighbours(struct systemd *systemd, const char *method, uint32_t job)
 {
         _cleanup_message_ sd_bus_message *call = nullptr, *reply = nullptr;
         _cleanup_(free_refusal) sd_bus_error refusal = SD_BUS_ERROR_NULL;
         struct systemd_jobs jobs = {};
-        int r = new_call(systemd, "GetJobAfter", &call);
+        int r = new_call(systemd, method, &call);
 
         assert(!systemd->meanwhile);
         if (r >= 0)
@@ -388,6 +388,16 @@ struct systemd_jobs systemd_list_jobs_behind(struct systemd *systemd, uint32_t j
         if (r < 0 && !has_ended)
                 systemd->error = r;
         return jobs;
+}
+
+struct systemd_jobs systemd_list_jobs_behind(struct systemd *systemd, uint32_t job)
+{
+        return list_neighbours(systemd, "GetJobAfter", job);
+}
+
+struct systemd_jobs systemd_list_jobs_ahead(struct systemd *systemd, uint32_t job)
+{
+        return list_neighbours(systemd, "GetJobBefore", job);
 }
 
 void systemd_jobs_done(struct systemd_jobs *jobs)

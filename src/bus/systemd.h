@@ -60,13 +60,16 @@ void systemd_get_units(struct systemd *systemd, struct unit *units, size_t count
 /* Lists the units whose names match the pattern, and returns their number. It lists only units whose LoadState is
  * "loaded" or "bad-setting", so masked and missing units are left out. The caller frees *ret_units. */
 size_t systemd_list_units(struct systemd *systemd, const char *pattern, struct unit **ret_units);
-/* Returns true if the function accepts the command line of one of the unit's processes. */
-bool systemd_has_process(struct systemd *systemd, const char *unit, bool (*accepts)(const char *command_line));
+/* Calls the function with the command line of each of the unit's processes. It must make no call itself. */
+void systemd_visit_processes(struct systemd *systemd, const char *unit,
+                             void (*each)(const char *command_line, void *data), void *data);
 
-/* The caller frees the results of these two with systemd_jobs_done. */
+/* The caller frees the results of these three with systemd_jobs_done. */
 struct systemd_jobs systemd_list_jobs(struct systemd *systemd);
 /* Lists the jobs that wait directly for this one. The list is empty if that job has ended. "meanwhile" must be NULL. */
 struct systemd_jobs systemd_list_jobs_behind(struct systemd *systemd, uint32_t job);
+/* The same for the jobs for which this one waits directly. */
+struct systemd_jobs systemd_list_jobs_ahead(struct systemd *systemd, uint32_t job);
 void systemd_jobs_done(struct systemd_jobs *jobs);
 
 /* Asks systemd to send a signal for each change of this unit, unless that has been done on this connection. The caller

@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 
+#include "base/phrase.h"
 #include "bus/bus.h"
 #include "bus/systemd.h"
 #include "unit/suite.h"
@@ -52,7 +53,8 @@ static int answer_order(sd_bus_message *call, const char *signature, const char 
 static int answer(sd_bus_message *call, _unused_ void *data, _unused_ sd_bus_error *error)
 {
         (void)sd_bus_emit_signal(sd_bus_message_get_bus(call), "/", MANAGER, "Reloading", "b", 0);
-        if (sd_bus_message_is_method_call(call, MANAGER, "ListJobs"))
+        if (sd_bus_message_is_method_call(call, MANAGER, "ListJobs") ||
+            sd_bus_message_is_method_call(call, MANAGER, "GetJobBefore"))
                 return answer_with_jobs(call);
         if (sd_bus_message_is_method_call(call, MANAGER, "GetJobAfter"))
                 return answer_with_jobs_behind(call);
@@ -142,20 +144,25 @@ TEST(nothing_waits_for_a_job_that_has_ended_but_another_refusal_is_an_error)
         ck_assert_int_eq(systemd.error, -EACCES);
 }
 
-static bool is_sleep(const char *command_line)
+TEST(the_jobs_ahead_are_not_those_behind)
 {
-        return strcmp(command_line, "sleep 60") == 0;
+        _cleanup_(systemd_jobs_done) struct systemd_jobs jobs = systemd_list_jobs_ahead(&systemd, FORBIDDEN_JOB);
+
+        ck_assert_uint_eq(jobs.count, 2);
+        ck_assert_int_eq(systemd.error, 0);
 }
 
-static bool is_empty(const char *command_line)
+static void add_line(const char *command_line, void *lines)
 {
-        return command_line[0] == '\0';
+        phrase_join(lines, "; ", command_line);
 }
 
 TEST(each_process_of_a_unit_is_looked_at)
 {
-        ck_assert(systemd_has_process(&systemd, "shop.service", is_sleep));
-        ck_assert(!systemd_has_process(&systemd, "shop.service", is_empty));
+        char *lines = "";
+
+        systemd_visit_processes(&systemd, "shop.service", add_line, (void *)&lines);
+        ck_assert_str_eq(lines, "sh save; sleep 60");
         ck_assert_int_eq(systemd.error, 0);
 }
 
