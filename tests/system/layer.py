@@ -44,6 +44,7 @@ LAYERS = {
     "story": (f"{LIVED_IN} postgresql mosquitto e2fsprogs", "ssh nginx exim4 postgresql mosquitto"),
     "groups": ("redis-server openvpn mosquitto mosquitto-clients squid e2fsprogs",
                "redis-server openvpn mosquitto squid"),
+    "patroni": ("postgresql patroni python3-etcd etcd-server curl", "postgresql patroni etcd"),
     "disks": ("e2fsprogs xfsprogs btrfs-progs bindfs", "e2scrub_all.timer e2scrub_reap"),
     "vm": ("linux-image-amd64 initramfs-tools zstd udev apparmor openssh-server e2fsprogs cryptsetup lvm2 drbd-utils"
            + (" systemd-cryptsetup" if SUITE == "trixie" else ""), "ssh"),

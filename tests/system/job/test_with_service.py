@@ -5,15 +5,13 @@ import time
 import layer
 from dlock import BUILD, debs, one_host, wait_for_voters
 from lab import wait_until
-from layer import POSTGRESQL
+from replicated import HEADING, PRIMARY, replicated_hosts, switch_over, wait_for_copy
 from services import CLUSTER, POSTGRES, WITH_WEB, listed, problems, service_hosts, wait_for_problem, wait_for_state
 from shared_disk import DISK, cut_power, shared_disk
 from test_guides import here, section, type_in
 
 MOUNT = "/var/lib/postgresql"
 DUMPS = "/var/backups/postgresql"
-DATA = f"{MOUNT}/{POSTGRESQL}/main"
-PRIMARY = POSTGRES._replace(name="primary")
 # A run that ignores SIGTERM, has no file on the disk, and notes each moment at which the disk is gone.
 WITNESS = f"""#!/bin/sh
 cd /
@@ -189,28 +187,11 @@ def test_dumps_follow_postgresql_on_a_shared_disk(labs) -> None:
 test_dumps_follow_postgresql_on_a_shared_disk.takes_long = True
 
 
-def make_replica(host, primary) -> None:
-    host.run(f"systemctl stop {CLUSTER} && rm -r {DATA}")
-    host.run(f"pg_basebackup -h {primary.address} -c fast -RD {DATA}", user="postgres")
-    host.run(f"systemctl start {CLUSTER} && sync")
-
-
-def promote(host) -> None:
-    assert sql(host, "SELECT pg_promote()") == "t"
-
-
-@layer.needs("servers")
+@layer.needs("patroni")
 def test_dumps_follow_the_primary_of_a_replicated_postgresql(labs) -> None:
-    _, hosts = service_hosts(labs)
-    one, two = pair = hosts[1:]
+    one, two = pair = replicated_hosts(labs)
     for host in pair:
-        host.run(f"pg_conftool set listen_addresses '*' && echo host replication all 10.77.0.0/24 trust "
-                 f">>/etc/postgresql/{POSTGRESQL}/main/pg_hba.conf && systemctl enable --now postgresql")
-    wait_until(lambda: one.ok("pg_isready"), "the primary")
-    sql(one, "CREATE TABLE marker ()")
-    one.run("cd / && runuser -u postgres -- createuser dlock-watch")
-    make_replica(two, one)
-    for host in pair:
+        type_in(host, here(*section("dlock-services", HEADING)), bound=240)
         type_in(host, each_minute(*section("dlock-jobs-reference", "FOLLOW A SERVICE")) + "sync", bound=240)
 
     # The switch-over comes just after a check. The next regular one would come long after the due time.
@@ -218,22 +199,25 @@ def test_dumps_follow_the_primary_of_a_replicated_postgresql(labs) -> None:
     one.run("systemctl daemon-reload && systemctl restart dlock-check@primary")
     assert find_holder(pair, PRIMARY) is one
     assert wait_for_dump(pair, wait_for_second(59)) is one
-    promote(two)
-    make_replica(one, two)
+    switch_over(one, two)
+    wait_for_copy(one, two)
     assert wait_for_dump(pair, wait_for_second(59)) is two
     assert runs(one)[0]["host"] == two.name and [run["result"] for run in runs(one)].count("failed") == 0
     one.run("rm /etc/systemd/system/dlock-check@primary.service.d/rare.conf && systemctl daemon-reload && "
             "systemctl restart dlock-check@primary")
 
-    # A replica cannot take the service, so the primary has it again after its reboot.
     due_ms = wait_for_second(57)
     two.reboot()
-    wait_for_dump(pair, due_ms + 60_000)
+    primary = wait_for_dump(pair, due_ms + 60_000)
     check_history(one, may_miss=1)
 
+    # patroni has chosen whether the replica took over during that reboot.
+    wait_for_copy(*others(pair, primary), primary)
+    if primary is one:
+        switch_over(one, two)
+        wait_for_copy(one, two)
     due_ms = wait_for_second(57)
     two.power_cut()
-    promote(one)
     assert wait_for_dump([one], due_ms) is one
 
     # The target is down for 25 s. The third try comes after that, and before the next due time.

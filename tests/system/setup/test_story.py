@@ -449,6 +449,7 @@ LEFT_OUT = {
     "UPGRADES IN TURN": "test_upgrade_in_turn.py runs it with an archive of its own",
     "A JOB BESIDE A SERVICE": "job/test_with_service.py runs it through faults",
     "FOLLOW A SERVICE": "job/test_with_service.py runs it with a replica",
+    "AN ADDRESS FOR A REPLICATED DATABASE": "service/test_patroni.py runs it with patroni",
     "CONTAINERS": "Docker needs hosts that boot in another way",
     "LUKS, LVM OR DRBD": "these devices need a host with its own kernel",
     "SHRINK A DATABASE": "its host has to be drained",
