@@ -35,7 +35,7 @@ done
 
 # --- a shutdown and a failover start these, so their sandboxes must not look at /home (ADD-ONS.md M19) ---
 ignores_home() { ! grep -E '^(ProtectHome=|ProtectSystem=strict|[A-Za-z]*Paths=.*/home)' "$1"; }
-for unit in shutdown shutdown-redis shutdown-web hold@ hold-boot@ hold-rule@ address@ disk@ ended@ gate@ alarm; do
+for unit in shutdown shutdown-redis shutdown-web hold@ hold-boot@ hold-rule@ address@ disk@ ended@ gate@ retry@ alarm; do
         check "dlock-$unit.service starts while /home is on a dead file server" ignores_home "systemd/dlock-$unit.service"
 done
 

@@ -289,6 +289,42 @@ def test_a_host_that_lacks_the_option_takes_no_run_and_is_a_problem() -> None:
 
 
 @needs_root
+def test_a_new_host_of_the_service_starts_only_a_job_with_a_run_to_repeat() -> None:
+    def starts_job(service: str) -> bool:
+        (two.units / "calls").write_text("")
+        assert two.job("retry", "--", service)[0] == 0
+        return "start dlock-job-backup.service" in two.read("calls")
+
+    with ServiceSite(2) as site:
+        one, two = site.hosts
+        one.add(*WITH, "--until-success")
+        two.add("--until-success")
+        assert not starts_job("db")
+        site.go_to("01-02 02:30")
+        one.take_service()
+        with one.start(*WITH, "--until-success", "--try", command=LASTS) as first:
+            read_pid(first)
+            one.gate.unlink()
+            first.finish()
+        assert site.results() == [("web1", "stopped")]
+        two.take_service()
+        assert not starts_job("other") and starts_job("db")
+        assert site.results() == [("web1", "stopped"), ("web2", "ok")] and not starts_job("db")
+
+
+@needs_root
+def test_job_run_says_who_repeats_a_failed_run() -> None:
+    with ServiceSite(1) as site:
+        (host,) = site.hosts
+        host.add("--until-success", command=("false",))
+        status, said, _ = host.job("run", "backup")
+        assert status == 1 and "a timer repeats the run within the hour" in said, said
+        host.add("--until-success")
+        status, said, _ = host.job("run", "backup")
+        assert status == 0 and "repeats" not in said, said
+
+
+@needs_root
 def test_a_table_and_an_export_have_the_option() -> None:
     with ServiceSite(2) as site:
         one, two = site.hosts

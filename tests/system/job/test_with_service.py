@@ -3,7 +3,7 @@ import json
 import time
 
 import layer
-from dlock import BUILD, debs, one_host, wait_for_voters
+from dlock import BUILD, debs, one_host, three_hosts, wait_for_voters
 from lab import wait_until
 from replicated import HEADING, PRIMARY, replicated_hosts, switch_over, wait_for_copy
 from services import CLUSTER, POSTGRES, WITH_WEB, listed, problems, service_hosts, wait_for_problem, wait_for_state
@@ -291,3 +291,43 @@ def test_a_due_time_that_passes_during_a_late_run_gets_its_own_run(labs) -> None
 
 
 test_a_due_time_that_passes_during_a_late_run_gets_its_own_run.takes_long = True
+
+
+def test_the_new_host_of_a_service_repeats_an_extra_run(labs) -> None:
+    """Only the holder has a start for "job run", and no timer of these jobs fires for half an hour."""
+    def begin_run(holder, job):
+        holder.run("touch /run/slow && rm -f /run/begun-*")
+        waiting = holder.start(f"dlockctl job run {job} 2>&1")
+        wait_until(lambda: holder.ok(f"test -e /run/begun-{job}"), "the run")
+        holder.run("rm /run/slow")
+        return waiting
+
+    def wait_for_repeat(heirs, results):
+        wait_until(lambda: [run["result"] for run in runs(heirs[0])] == results, "the new host to repeat the run", 120)
+        assert runs(heirs[0])[0]["host"] in [host.name for host in heirs]
+
+    _, hosts = three_hosts(labs)
+    app = POSTGRES._replace(name="app")
+    schedule = f"{(time.gmtime().tm_min + 30) % 60} 4 29 2 *"
+    for host in hosts:
+        host.write("/etc/systemd/system/app.service", "[Service]\nExecStart=sleep infinity\n")
+        host.write("/etc/systemd/system/dlock-job-.timer.d/boot.conf", f"[Timer]\nOnBootSec=\nOnCalendar=*:{schedule.split()[0]} UTC\n")
+        host.write("/usr/local/sbin/work", "#!/bin/sh\ntest -e /run/slow || exit 0\ntouch /run/begun-$1\nexec sleep infinity\n", 0o755)
+        host.run("dlockctl service add app", bound=240)
+        host.run(f"dlockctl job add dump '{schedule}' --with app --until-success -- work dump")
+        host.run(f"dlockctl job add once '{schedule}' --with app -- work once && sync")
+
+    first = find_holder(hosts, app)
+    once, dump = begin_run(first, "once"), begin_run(first, "dump")
+    first.run("dlockctl drain", bound=240)
+    wait_for_repeat(others(hosts, first), ["ok", "stopped"])
+    assert "the host of app repeats" in dump.communicate(timeout=120)[0]
+    assert "repeats" not in once.communicate(timeout=120)[0]
+    first.run("dlockctl undrain")
+
+    second = find_holder(hosts, app)
+    dump = begin_run(second, "dump")
+    second.power_cut()
+    dump.communicate()
+    wait_for_repeat(others(hosts, second), ["ok", "lost", "ok", "stopped"])
+    assert [run["result"] for run in runs(first, "once")] == ["stopped"]
