@@ -44,7 +44,7 @@ static int ask_for_reboot(const struct settings *settings)
         if (geteuid() != 0)
                 return print_failure("only root can reboot this host");
         (void)file_make_directory(NEED_DIRECTORY, 0755);
-        if (!turns_create_file(NEED_FILE_OF_PERSON))
+        if (!need_add_of_person())
                 return print_failure(phrase("cannot write " NEED_FILE_OF_PERSON ": %s", strerror(errno)));
         /* NOLINTNEXTLINE(cert-env33-c): a fixed command */
         if (system("systemctl start --no-block dlock-reboot.service") != 0) {

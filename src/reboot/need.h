@@ -17,3 +17,5 @@ bool need_is_of_person(void);
 uint64_t need_find_time(void);
 /* Returns a phrase that fits the note of a hold, such as "reboot for linux-image-6.1.0-28-amd64, libc6". */
 const char *need_describe(void);
+/* Writes NEED_FILE_OF_PERSON, with the name of the person. Returns false and sets errno if that fails. */
+bool need_add_of_person(void);

@@ -10,6 +10,7 @@
 #include "turns.h"
 
 #include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 #include <time.h>
 
@@ -55,14 +56,19 @@ enum step {
         STEP_EXIT,
 };
 
-bool turns_create_file(const char *path)
-{
-        int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
-
-        return fd >= 0 && close(fd) == 0;
-}
-
 /* --- the reboot --- */
+
+/* The services of this host name the text as the cause of their move. A full /run must not prevent the reboot, so the
+ * file may stay empty. */
+static bool mark_reboot_as_pending(void)
+{
+        _cleanup_close_ int fd = open(REBOOT_PENDING, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+
+        if (fd < 0)
+                return false;
+        (void)dprintf(fd, "%s\n", need_describe());
+        return true;
+}
 
 /* Returns why the reboot cannot begin. If it begins, systemd ends this process, and the lock stays held. */
 static const char *reboot_now(const struct record *old_record)
@@ -84,7 +90,7 @@ static const char *reboot_now(const struct record *old_record)
 /* Returns only if the reboot cannot begin, after it has said why. */
 static void mark_and_reboot(struct turns *turns)
 {
-        if (!turns_create_file(REBOOT_PENDING)) {
+        if (!mark_reboot_as_pending()) {
                 status_show("cannot write " REBOOT_PENDING);
                 return;
         }

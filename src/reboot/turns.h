@@ -6,9 +6,6 @@
 
 #include "settings.h"
 
-/* Creates an empty file, unless it exists. Returns false with errno set if that fails. */
-bool turns_create_file(const char *path);
-
 /* Returns 0 when this host neither needs a reboot nor has a turn, or -errno with one line for people in error. Does not
  * return after a reboot has begun. */
 int reboot_take_turns(const struct settings *settings, char error[SETTINGS_ERROR_BYTES]);
