@@ -145,13 +145,33 @@ static int collect_indexed(const struct page *page, enum statement which, struct
         return rc;
 }
 
+/* As collect_indexed. The index lacks the entries that granted the lock without naming it, so each of them ends a part. */
+static int collect_with_grants(const struct page *page, struct log_search search, const struct row_bounds *bounds, uint64_t until)
+{
+        uint64_t *looked_until = &page->event->event.looked_until;
+        int rc = SQLITE_OK;
+
+        while (rc == SQLITE_OK && *looked_until < until && has_room(page)) {
+                uint64_t grant = until;
+
+                rc = history_read_number(&page->store->history_database, STATEMENT_GRANTED_NEXT,
+                                         SQL_WITH(SQL_NUMBER(*looked_until), SQL_NUMBER(until), SQL_TEXT(search.lock)), &grant);
+                if (rc == SQLITE_OK)
+                        rc = collect_indexed(page, STATEMENT_GRANTED_HISTORY, search, bounds, grant - 1);
+                if (rc == SQLITE_OK && has_room(page))
+                        rc = collect(page, STATEMENT_GRANTED_HISTORY, grant);
+        }
+        return rc;
+}
+
 static int collect_log(const struct page *page, const struct row_bounds *bounds, uint64_t until)
 {
         const struct read_job *job = page->job;
         const enum statement which = job->exact ? STATEMENT_GRANTED_HISTORY : STATEMENT_LOG_HISTORY;
-        /* An exact history also has the entries that granted the lock without naming it. */
-        const struct log_search search = { .lock = job->exact ? NULL : job->lock, .since_wall_ms = job->since_wall_ms };
+        const struct log_search search = { .lock = job->lock, .since_wall_ms = job->since_wall_ms };
 
+        if (job->exact && job->lock)
+                return collect_with_grants(page, search, bounds, until);
         if (!search.lock && search.since_wall_ms == 0)
                 return collect(page, which, until);
         return collect_indexed(page, which, search, bounds, until);

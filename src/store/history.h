@@ -25,9 +25,12 @@ struct store_grant {
  * because the restart applies the entries after the base snapshot again, and so adds their grants again. */
 void store_add_grant(struct store *store, const struct store_grant *grant);
 
+/* Says that the lock belongs to a service, as an entry with is_of_service does. It is written like a grant. */
+void store_add_service_lock(struct store *store, const struct lock_name *lock);
+
 /* Like store_read_history, but it reads no entry whose index is above the parameter "applied". It also reads the extra
  * tables, so the result has these things too:
- * - The operators' entries that were trimmed from the log.
+ * - The entries of operators and of services that were trimmed from the log.
  * - The field audit_since_wall_ms of the event. It says how far back the node has all entries of operators.
  * - Older entries that the node saved when it trimmed its log. The node does that only while dlock-redis is in use. The
  *   entries for Redis keys fill the log quickly, and would otherwise push the entries of all other locks out of the

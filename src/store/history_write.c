@@ -3,7 +3,7 @@
  * There are three SQL tables:
  *
  *   granted     which waiter got a lock through which entry; the entry that frees a lock does not say so
- *   audit       copies of the entries of operators (audit.h)
+ *   audit       copies of the entries of operators (audit.h), and of services (service_entries.h)
  *   displaced   copies of the entries that dlock-redis has pushed out of the log (displaced.h)
  *
  * A grant is kept as long as its entry, be that in the log or in one of the copies. The "base" is the index of the
@@ -14,6 +14,10 @@
 #include "store/displaced.h"
 #include "store/internal.h"
 #include "store/schema.h"
+#include "store/service_entries.h"
+
+/* The lock of a service travels to the writer among the grants, with an index that no entry has. */
+constexpr uint64_t INDEX_OF_SERVICE_LOCK = 0;
 
 /* --- grants are collected as bytes in store->grants, and written later --- */
 
@@ -43,6 +47,24 @@ void store_add_grant(struct store *store, const struct store_grant *grant)
         history_put_grant(&store->grants, grant);
 }
 
+void store_add_service_lock(struct store *store, const struct lock_name *lock)
+{
+        struct store_grant grant = { .index = INDEX_OF_SERVICE_LOCK, .lock = *lock };
+
+        (void)client_id_set(&grant.client, "-", 1);
+        history_put_grant(&store->grants, &grant);
+}
+
+static int write_grant(struct database *database, const struct store_grant *grant)
+{
+        if (grant->index == INDEX_OF_SERVICE_LOCK)
+                return service_entries_note_lock(database, grant->lock.text);
+        return database_run_with(database, STATEMENT_GRANTED_PUT,
+                                 SQL_WITH(SQL_NUMBER(grant->index), SQL_TEXT(grant->lock.text),
+                                          SQL_TEXT(grant->client.text),
+                                          SQL_BLOB(grant->holder.data, grant->holder.size)));
+}
+
 int history_write_grants(struct database *database, const void *data, size_t size)
 {
         struct bytes_reader reader = bytes_reader_of(data, size);
@@ -50,10 +72,7 @@ int history_write_grants(struct database *database, const void *data, size_t siz
         int rc = SQLITE_OK;
 
         while (rc == SQLITE_OK && store_next_grant(&reader, &grant))
-                rc = database_run_with(database, STATEMENT_GRANTED_PUT,
-                                       SQL_WITH(SQL_NUMBER(grant.index), SQL_TEXT(grant.lock.text),
-                                                SQL_TEXT(grant.client.text),
-                                                SQL_BLOB(grant.holder.data, grant.holder.size)));
+                rc = write_grant(database, &grant);
         return rc;
 }
 

@@ -87,6 +87,30 @@ TEST(all_searches_together_read_each_row_once)
         store_close(store);
 }
 
+TEST(a_repeated_exact_search_skips_the_other_entries_and_finds_a_grant_among_them)
+{
+        struct store *store = open_store();
+        struct store_grant grant = { .index = 10000 };
+        unsigned visited[2];
+
+        ck_assert_int_eq(sqlite3_auto_extension((void (*)(void))count_rows_of_reader), SQLITE_OK);
+        append_named(store, 1, 1, "app");
+        append_others(store, 2, 20000);
+        ck_assert(lock_name_set(&grant.lock, "app", 3) && client_id_set(&grant.client, "next", 4));
+        store_add_grant(store, &grant);
+        for (size_t i = 0; i < ARRAY_SIZE(visited); i++) {
+                rows_visited = 0;
+                store_read_exact_history(store, 1, "app", /* after= */ 0, /* applied= */ UINT32_MAX,
+                                         /* since_wall_ms= */ 0, LIMIT_PAGE_ROWS);
+                wait_for(store, &seen, &seen.histories, seen.histories + 1);
+                ck_assert(seen.count == 2 && seen.indices[0] == 1 && seen.indices[1] == 10000 && !seen.more);
+                visited[i] = rows_visited;
+        }
+        ck_assert_uint_lt(visited[1], visited[0] / 10);
+        sqlite3_reset_auto_extension();
+        store_close(store);
+}
+
 /* The entries of append_others are older. */
 #define NEW_WALL_MS UINT64_C(1800000000000)
 
