@@ -221,7 +221,7 @@ class StandIn:
             return 200, {"name": self.users.get(query["id"])}
         if path == "/v1/rules":
             return 200, {"rules": self.rules}
-        if path == "/v1/services":
+        if path in ("/v1/services", "/v1/service-events"):
             return 200, self.services
         if path == "/v1/jobs":
             return self.list_jobs(query)

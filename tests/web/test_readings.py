@@ -16,7 +16,7 @@ from nodes import PATIENCE, Cluster, go_on, pause, wait_until
 from serving import Web
 from stand_in_holds import ask_as_hold, set_state
 
-LISTS = ("/v1/nodes", "/v1/jobs", "/v1/services", "/v1/problems", "/metrics")
+LISTS = ("/v1/nodes", "/v1/jobs", "/v1/services", "/v1/service-events", "/v1/problems", "/metrics")
 
 
 def fill(cluster: Cluster, count: int, waited_count: int = 0) -> None:

@@ -136,3 +136,19 @@ def test_the_card_says_where_each_service_runs_since_when_and_where_it_would_go(
         for width in (1280, 820, 390, 360):
             page.resize(width)
             assert page.run(OVERPRINTS) == [] and page.run("document.documentElement.scrollWidth") <= width, width
+
+
+@needs_browser
+def test_the_card_lists_what_happened_to_a_service_and_stays_unfolded():
+    def event(**more):
+        return {"kind": "move", "wall_ms": 0, "from": "web1", "to": "web2", "down_ms": 12000, "began_earlier": False, "over": True, **more}
+
+    with opened(width=390) as (web, page):
+        events = [event(began_earlier=True, text="web1 stopped renewing its lease"), event(kind="restart", text=HOSTILE[0])]
+        web.services["services"] = [service("db", ["web2"], events=events)]
+        page.wait_for("#services-events", "move from web1 to web2, down for over 12 s: web1 stopped renewing its lease (and 1 earlier)")
+        page.run("document.querySelector('#services-events summary').click()")
+        web.services["services"].append(service("mail", ["web1"]))
+        page.wait_for("#services-table", "mail")
+        page.wait_for("#services-events", f"restart on web1, down for 12 s: {HOSTILE[0]}")
+        assert page.run("document.documentElement.scrollWidth") <= 390

@@ -1,4 +1,4 @@
-/* services.c - /v1/services, and the metrics of services. */
+/* services.c - /v1/services, /v1/service-events, and the metrics of services. */
 #include "web/api/services.h"
 
 #include "format/line.h"
@@ -17,6 +17,11 @@ static void on_view(const struct cluster_view *view, void *context)
 void services_answer(struct server_request *request)
 {
         outcome_look(request, VIEW_SERVICES, on_view);
+}
+
+void services_answer_with_events(struct server_request *request)
+{
+        outcome_look(request, VIEW_SERVICE_EVENTS, on_view);
 }
 
 /* --- metrics --- */

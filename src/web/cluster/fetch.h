@@ -19,6 +19,7 @@ void fetch_nodes(struct fetch *fetch, struct report_reader *reader);
 void fetch_jobs(struct fetch *fetch, struct report_reader *reader);
 void fetch_problems(struct fetch *fetch, struct report_reader *reader);
 void fetch_services(struct fetch *fetch, struct report_reader *reader);
+void fetch_service_events(struct fetch *fetch, struct report_reader *reader);
 
 /* The result points into the fetch. last_answer has ended the fetch, and tells the readers why a list is missing. */
 struct cluster_view fetch_get_result(const struct fetch *fetch, const struct dlock_answer *last_answer);

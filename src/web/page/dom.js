@@ -81,6 +81,9 @@ function become(node, wanted) {
             node.nodeValue = wanted.nodeValue;
         return;
     }
+    // What the reader has unfolded stays so.
+    if (node instanceof HTMLDetailsElement)
+        wanted.toggleAttribute('open', node.open);
     for (const { name } of [...node.attributes])
         if (!wanted.hasAttribute(name))
             node.removeAttribute(name);

@@ -36,7 +36,7 @@ function wake() {
         return;
     }
     stir();
-    for (const each of [problemsLoad, clusterLoad, jobsLoad, servicesLoad, rulesLoad, locksLoad, blockedLoad, timesLoad])
+    for (const each of [problemsLoad, clusterLoad, jobsLoad, servicesLoad, serviceEventsLoad, rulesLoad, locksLoad, blockedLoad, timesLoad])
         each.now();
     listen();
     openLock();

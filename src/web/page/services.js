@@ -11,6 +11,15 @@ const servicesLoad = new Repeated(async (signal) => {
     return true;
 }, 2 * SECOND);
 
+/** @type {Api.Service[]} */
+let servicesWithEvents = [];
+
+// This one searches the history of each service, so it is rarer.
+const serviceEventsLoad = new Repeated(async (signal) => {
+    servicesWithEvents = (await ask('v1/service-events', {}, signal)).services;
+    return true;
+}, 10 * SECOND);
+
 /** "web2, web3 (unhealthy) and 5 more"
  * @type {(hosts: Api.ServiceHost[]) => HTMLElement} */
 function hostList(hosts) {
@@ -58,6 +67,28 @@ function drainedLine(drain) {
         ...drain.reason ? [': ', foreign(drain.reason)] : []);
 }
 
+/** "14:03:05, move from web1 to web2, down for over 12 s: web1 stopped renewing its lease"
+ * @type {(event: Api.ServiceEvent) => string} */
+function eventText({ kind, wall_ms: time, from, to, down_ms: down, began_earlier: beganEarlier, over, text }) {
+    const unnamed = 'an earlier host';
+    const where = kind === 'move' ? `from ${from ?? unnamed} to ${to ?? unnamed}` : `on ${from ?? unnamed}`;
+    const length = down === 0 && !beganEarlier ? 'a moment' : duration(down);
+    return `${clock(time)}, ${kind} ${where}, down for ${beganEarlier ? 'over ' : ''}${length}${over ? '' : ' so far'}: ${text}`;
+}
+
+/** The newest event of a service shows, and the earlier ones unfold.
+ * @type {(service: Api.Service) => HTMLElement[]} */
+function eventList({ service, events }) {
+    if (!events?.length)
+        return [];
+    const [newest, ...earlier] = events.map(eventText);
+    const title = foreign(`${service}: ${newest}`);
+    if (!earlier.length)
+        return [keyed(service, element('p.small', title))];
+    return [keyed(`${service}/all`, element('details.small', element('summary', title, ` (and ${count(earlier.length)} earlier)`),
+        element('ul', ...earlier.map((text) => element('li', foreign(text))))))];
+}
+
 function showServices() {
     by('services').hidden = !services?.services.length && !services?.drained.length;
     if (!services)
@@ -66,4 +97,5 @@ function showServices() {
     show(by('services-table').tBodies[0], ...services.services.map(serviceRow));
     const notes = [...services.services.flatMap(remarks), ...services.drained.map(drainedLine)];
     show(by('services-notes'), ...notes);
+    show(by('services-events'), ...servicesWithEvents.flatMap(eventList));
 }
