@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 import walk_problems
 from services import UNITS, silence_alarm_timer
+from test_alarms import is_about_event
 from test_jobs import inside
 from walk_model import MEMBER, POWER
 from walk_problems import CAN_LOSE_DATA, Problem
@@ -115,7 +116,7 @@ class Alarm:
     def take_message(self, model, host, text, expected):
         self.sent.append(text)
         assert not CAN_LOSE_DATA.search(text), f"{host.name} has sent advice that can lose data:\n{text}"
-        for line in (line for line in text.partition("\n\n")[0].splitlines() if not line.startswith(" ")):
+        for line in (line for line in text.partition("\n\n")[0].splitlines() if not line.startswith(" ") and not is_about_event(line)):
             try:
                 self.take_line(model, host, line, expected)
             except AssertionError as error:

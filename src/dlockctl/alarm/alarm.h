@@ -10,6 +10,7 @@
  *   told.c          remembers the problems that a program has announced ("told")
  *   told_name.c     names the locks in which it does so
  *   changes.c       compares these with the list of problems
+ *   events.c        finds the moves and restarts to tell, and bookmark.c decides when
  *   message.c       puts the difference into words
  *   deliver.c       runs one program
  *   files.c         finds the programs and the state files

@@ -52,7 +52,7 @@ static struct run_end run_program(const struct sender *sender, const struct held
 {
         const struct delivery delivery = {
                 .program = sender->program,
-                .message = message_write(&news->changes, host_own_name()),
+                .message = message_write_with_events(&news->changes, &news->events, host_own_name()),
                 .dlock = sender->tool->dlock,
                 .hold = held->hold,
                 .token = held->token,
@@ -70,6 +70,7 @@ static int send_under_lock(const struct sender *sender, struct held_lock *held)
         int code = news_find_confirmed(sender, &news);
         if (code != EXIT_YES)
                 return code;
+        news_add_events(sender, &news);
         /* A problem may have become milder. That needs no message, but its next turn for the worse does. */
         if (!news.is_due)
                 return told_write(sender->tool, sender->lock, &news.changes);
@@ -82,6 +83,9 @@ static int send_under_lock(const struct sender *sender, struct held_lock *held)
                 return EXIT_NO;
 
         /* This comes last, so a host that dies in between causes a second message rather than none. */
+        code = event_news_record(sender->tool, sender->lock, &news.events);
+        if (code != EXIT_YES)
+                return code;
         return told_write(sender->tool, sender->lock, &news.changes);
 }
 
@@ -120,7 +124,11 @@ int announce_changes(const struct tool *tool, const char *program, struct proble
         struct news news = { 0 };
 
         /* Usually there is nothing to send, so the first comparison takes no lock. */
-        const int code = news_find(&sender, &news);
+        int code = news_find(&sender, &news);
+        if (code == EXIT_YES) {
+                news_add_events(&sender, &news);
+                code = event_news_tidy(tool, &news.changes, &news.events);
+        }
         const bool has_work = news.is_due || told_is_outdated(&news.changes);
         news_done(&news);
         if (code != EXIT_YES || !has_work)

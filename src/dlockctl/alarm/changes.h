@@ -27,6 +27,9 @@ struct told {
 struct told_list {
         struct told *all;
         size_t count, capacity;
+        /* The records of bookmark.h. The subject is a service, and the report is the text of the bookmark. */
+        struct told *bookmarks;
+        size_t bookmark_count, bookmark_capacity;
 };
 
 /* A message lists its items in this order:

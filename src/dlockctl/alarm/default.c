@@ -85,6 +85,7 @@ static enum backlog find_backlog(const struct tool *tool, const char *program, s
 
         if (news_find(&sender, &news) != EXIT_YES)
                 return BACKLOG_UNKNOWN;
+        news_add_events(&sender, &news);
         if (!news.is_due)
                 return BACKLOG_NONE;
         return news.changes.told.count == 0 ? BACKLOG_FIRST : BACKLOG_FOLLOW_UP;

@@ -23,5 +23,12 @@ struct message {
         const char *subject, *text;
 };
 
+struct event_news;
+
 /* There must be an item. If all items only last, the message is a reminder. "host" is the name of the sender. */
 struct message message_write(const struct changes *changes, const char *host);
+/* The same with moves and restarts (events.h). If they are due, there need be no item. */
+struct message message_write_with_events(const struct changes *changes, const struct event_news *events,
+                                         const char *host);
+/* "2027-03-28 04:00 CEST" */
+const char *message_write_time(uint64_t wall_ms);

@@ -85,7 +85,14 @@ int news_find_confirmed(const struct sender *sender, struct news *news)
         }
 }
 
+void news_add_events(const struct sender *sender, struct news *news)
+{
+        event_news_find(sender->tool, &news->changes, &news->events);
+        news->is_due |= news->events.is_due;
+}
+
 void news_done(struct news *news)
 {
+        event_news_done(&news->events);
         changes_done(&news->changes);
 }

@@ -8,6 +8,7 @@
 
 #include "changes.h"
 #include "dlockctl/tool.h"
+#include "events.h"
 #include "problem_cache.h"
 
 struct sender {
@@ -20,6 +21,7 @@ struct sender {
 /* It begins as all zero. The caller ends it with news_done, also after a failure. */
 struct news {
         struct changes changes; /* points into the cache */
+        struct event_news events;
         bool is_due;
 };
 
@@ -27,4 +29,6 @@ struct news {
 int news_find(const struct sender *sender, struct news *news);
 /* The same, but it reads the problems anew, and waits up to 35 s to rule out a false alarm. */
 int news_find_confirmed(const struct sender *sender, struct news *news);
+/* Call this after either of the two. It adds the moves and restarts, which may make a message due. */
+void news_add_events(const struct sender *sender, struct news *news);
 void news_done(struct news *news);

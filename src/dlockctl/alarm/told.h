@@ -18,9 +18,11 @@ bool told_is_outdated(const struct changes *changes);
 /* These functions return EXIT_YES, or another exit status after they have printed the failure. */
 
 /* Appends the told problems to the list. On the way, it breaks those locks that an untrusted host may hold. The caller
- * frees list->all, also after a failure. The texts live until its PHRASE_SCOPE ends. */
+ * frees both arrays, also after a failure. The texts live until its PHRASE_SCOPE ends. */
 int told_clean_and_read(const struct tool *tool, const char *program_lock, const struct members *members,
                         struct told_list *list);
 /* Makes the cluster remember the problems that began and their present harms, and forget those that ended. */
 int told_write(const struct tool *tool, const char *program_lock, const struct changes *changes);
+int told_replace_state(const struct tool *tool, const struct told *told, const char *state);
+int told_forget(const struct tool *tool, const struct told *told);
 int told_forget_all(const struct tool *tool, const char *program_lock);

@@ -52,6 +52,11 @@ def mailbox(host):
     return [parse_mail(each) for each in re.split(rb"^From .*\n", data, flags=re.M)[1:] if b"\n\n" in each]
 
 
+def is_about_event(line):
+    """A move or a restart is no problem. service/test_events.py checks these lines."""
+    return re.match(r"The service \S+ (has moved from|was restarted on|was moved or restarted) ", line)
+
+
 def is_running(host):
     return host.out("systemctl is-system-running || systemctl --failed") == "running"
 
@@ -205,10 +210,11 @@ class Story:
         """The subjects, in the order in which the test has seen them. A power cut may lose mails."""
         for mail in (mail for host in self.hosts if host.is_up() for mail in mailbox(host)):
             self.mails.setdefault(mail["Message-Id"], steady(mail["Subject"].removeprefix("dlock: ")))
-        return [subject for subject in self.mails.values() if not subject.startswith("Test of")]
+        return [subject for subject in self.mails.values() if not subject.startswith("Test of") and not is_about_event(subject)]
 
     def posts(self):
-        return [json.loads(post.body)["text"] for post in self.chat.posts[self.seen:]]
+        texts = [json.loads(post.body)["text"] for post in self.chat.posts[self.seen:]]
+        return [text for text in texts if not is_about_event(steady(text))]
 
     def expect(self, pattern, count=1, bound=180):
         """The next messages have this subject, by mail and in the chat. Returns their texts."""

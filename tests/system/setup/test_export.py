@@ -71,7 +71,7 @@ def test_one_export_sets_up_a_reinstalled_host(labs) -> None:
         give_files(new)
         assert "shop::bill: added" in new.out("sh", stdin=script, bound=300)
         assert "mail is unchanged" in new.out("sh", stdin=script, bound=300)
-        options = [host.out("dlockctl service status app").partition("was added on this host with:")[2] for host in (a, new)]
+        options = [host.out("dlockctl service status app").partition("was added on this host with:")[2].partition("\n")[0] for host in (a, new)]
         assert options[0] == options[1] and ADDRESS in options[0] and "100%" in options[0], options
         assert "100%" not in new.out("dlockctl service status app; dlockctl --json service status app", user="www-data")
         assert new.read("/etc/dlock/alarm-to/mail") == "ops@example.org\n" and new.is_active("dlock-alarm.timer")

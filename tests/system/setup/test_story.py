@@ -443,7 +443,6 @@ PAGES = (follow_readme, follow_cluster, follow_jobs, follow_alarms, follow_locks
 # Other tests run the examples under these headings.
 LEFT_OUT = {
     "THREE HOSTS": "its lines are those of the README",
-    "A MAIL FOR EACH TAKE-OVER": "test_takeover_mail.py runs it with a mail server of its own",
     "TURN THE DEFAULT OFF": "test_default_mail.py runs it on a host without another alarm",
     "SET UP A NEW HOST": "test_export.py runs it for a reinstalled host",
     "UPGRADES IN TURN": "test_upgrade_in_turn.py runs it with an archive of its own",
