@@ -112,6 +112,9 @@ bool lock_fields_due_is_valid(const struct lock_fields *fields)
                 return false;
         if (due->kind == LOCK_DUE_DEPLOY && due->command_hash == 0)
                 return false;
+        /* Only a pause has a state, which is its reason (LEVEL_PAUSER). */
+        if (due->kind != LOCK_DUE_PAUSE && holder_view_has_state(fields->holder))
+                return false;
         if (has_token != needs_token)
                 return false;
         return limit_period_is_valid(due->grace_ms) && has_schedule(fields) && are_times_in_order(&due->start);

@@ -38,7 +38,10 @@ int holder_describe(struct dlock *dlock, const struct dlock_request *asked, stru
                 holder = *find_process(dlock, asked->pid != 0 ? asked->pid : (uint32_t)getpid());
                 r = set_text(dlock, holder.note, asked->note, LIMIT_NOTE_BYTES, "note");
         }
-        if (r == 0 && operation_has(asked->operation, OPERATION_HAS_STATE))
+        /* The state of a pause is its reason. */
+        const bool is_pause = asked->operation == DLOCK_OP_DUE && asked->due && asked->due->kind == DLOCK_DUE_PAUSE;
+
+        if (r == 0 && (is_pause || operation_has(asked->operation, OPERATION_HAS_STATE)))
                 r = set_text(dlock, holder.state, asked->state, LIMIT_STATE_BYTES, "state");
         if (r < 0)
                 return r;

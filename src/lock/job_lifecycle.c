@@ -29,6 +29,7 @@ void lock_job_clear_pause(struct lock_job *job)
 {
         job->pause_id = 0;
         job->paused_wall_ms = 0;
+        job->pauser = (struct lock_job_pauser){};
 }
 
 void lock_job_resume(struct lock_job *job, const struct due_start *start, uint64_t now_ms)
@@ -97,6 +98,7 @@ void lock_job_start_over(struct lock_job *job)
         if (lock_job_get_status(job) != LOCK_JOB_GONE) {
                 fresh.pause_id = job->pause_id;
                 fresh.paused_wall_ms = job->paused_wall_ms;
+                fresh.pauser = job->pauser;
         }
         *job = fresh;
 }

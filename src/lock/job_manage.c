@@ -7,8 +7,12 @@
  * The table stores a job as bytes in the struct period_record of its lock. So a change decodes a copy with
  * lock_job_read(), changes that, and stores it with lock_job_write(). A missing job is decoded as all zero.
  * table->last_index and table->last_wall_ms belong to the entry that is being applied. */
+#include <string.h>
+
+#include "base/level.h"
 #include "lock/job_apply.h"
 #include "lock/job_table.h"
+#include "lock/job_users.h"
 
 /* Returns false if the job is paused already. */
 static bool try_pause(const struct lock_table *table, struct lock_job *job)
@@ -71,12 +75,29 @@ bool lock_job_amend_copy(const struct lock_table *table, const struct lock_field
         return false;
 }
 
-void lock_job_amend(struct lock_table *table, const struct lock_fields *asked)
+/* The request describes its process as a holder would, and has the reason as its state. */
+static struct lock_job_pauser describe_pauser(struct holder_view sender, const struct principal *by)
+{
+        struct lock_job_pauser pauser = {};
+        struct holder holder;
+
+        if (by->size == 0 || !holder_get(sender, &holder))
+                return pauser;
+        (void)strcpy(pauser.user, lock_job_user_of(by).text);
+        (void)strcpy(pauser.host, holder.host);
+        (void)strcpy(pauser.reason, holder.state);
+        return pauser;
+}
+
+void lock_job_amend(struct lock_table *table, const struct lock_fields *asked, const struct principal *by)
 {
         struct lock_job job;
 
         if (!lock_job_amend_copy(table, asked, &job))
                 return;
+        /* A node of a lower level would store other bytes (SAFETY.md M8). */
+        if (asked->due.kind == LOCK_DUE_PAUSE && table->level >= LEVEL_PAUSER)
+                job.pauser = describe_pauser(asked->holder, by);
         lock_job_write(table, lock_table_get_period(table, &asked->name), &job);
         if (asked->due.kind == LOCK_DUE_RESUME && lock_job_is_in_table(&job))
                 lock_job_table_end_pause(table, &asked->name, asked->due.id);

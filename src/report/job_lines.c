@@ -34,7 +34,7 @@ static void add_schedule(struct job_lines *lines, const struct job *job)
         if (service)
                 phrase_add(&text, " --with %s", service);
         if (job->due.is_paused)
-                phrase_add(&text, ", paused since %s", jobs_when(job->paused_wall_ms));
+                phrase_add(&text, ", %s", jobs_describe_pause(job));
         else if (job->due.may_repeat)
                 phrase_add(&text, ", once more at its next start on any host");
         if (next_wall_ms != 0)

@@ -14,6 +14,7 @@ static void add_outline(struct job_list *list, const struct job *job, size_t off
                 .name = alloc_text(job->name, strlen(job->name)),
                 .late = job_is_late(job),
                 .is_hidden = job_is_hidden(job),
+                .is_paused = job->due.is_paused,
                 .late_age_ms = job->late_age_ms,
                 .offset = offset,
         };

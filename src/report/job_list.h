@@ -10,7 +10,7 @@
 /* The fields are those of struct job. */
 struct job_outline {
         char *name;
-        bool late, is_hidden;
+        bool late, is_hidden, is_paused;
         uint64_t late_age_ms;
         size_t offset; /* where the job begins in the pages of its list */
 };

@@ -3,7 +3,7 @@
  * A job has one line "job", followed by one line "run" for each of its runs. Tabs separate the fields. Only a
  * job of a named table has DEPLOY, and only a run that has left a state has STATE:
  *
- *     job NAMES PERIOD SCHEDULE USER PAUSE HOSTS COMMAND_HASHES [DEPLOY]
+ *     job NAMES PERIOD SCHEDULE USER PAUSE HOSTS COMMAND_HASHES [DEPLOY [BARRED_HOSTS [PAUSER]]]
  *     run TOKEN START DURATION END STATUS HOST USER DUE_TIMES FLAGS [STATE]
  *
  * The first missing or malformed field makes a line "bad". All later fields then read as "" or 0, so one check at the

@@ -18,6 +18,8 @@ const char *jobs_interval(uint64_t ms);
 const char *jobs_signal(const struct job_run *run);
 /* "ok", "failed, status 137 (SIGKILL)", "runs, usually for 9 min", and for a foreign run "ok, by USER" */
 const char *jobs_result(const struct job *job, const struct job_run *run, const char *user);
+/* For a paused job: "paused by root@web1 since today 09:30: migration" */
+const char *jobs_describe_pause(const struct job *job);
 /* For JOB_MISSED: "today 02:30", "Tuesday 02:30 and 2 more" */
 const char *jobs_missed(const struct job *job);
 /* What follows the name of the job: "failed on web2: status 3", "is late: no run for today 02:30" */

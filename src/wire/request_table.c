@@ -100,7 +100,8 @@ static void code_extend(struct codec codec, struct wire_request *request)
 
 static void code_due(struct codec codec, struct wire_request *request)
 {
-        code_note(codec, request);
+        code_hold_change(codec, request);
+        codec_holder_with_state(codec, &request->holder);
         lock_fields_code_due(codec, &request->fields);
 }
 

@@ -199,6 +199,7 @@ class StandIn:
     def list_jobs(self, query):
         late, limit = [each for each in self.jobs if each["late"]], int(query.get("limit", 1000))
         found = [each for each in (late if "late" in query else self.jobs) if each["job"] > query.get("after", "")]
+        found = [each for each in found if each.get("paused") or "paused" not in query]
         found.sort(key=lambda each: each["job"])
         found = [each for each in found if each["job"] == query.get("name", each["job"])]
         return 200, {"jobs": [with_words(each) for each in found[:limit]], "utc_offset_min": time.localtime().tm_gmtoff // 60,

@@ -70,6 +70,8 @@ struct json_object *job_shown_json(const struct job *job, size_t rows_max)
                 JSON_STRING("result", row.result), JSON_STRING("mark", job_mark_name(row.mark)),
                 JSON_TEXT("timer_hosts", job_hosts_list(job, /* only_timers= */ true)));
 
+        if (job->due.is_paused)
+                JSON_ADD(object, JSON_STRING("pause", jobs_describe_pause(job)));
         if (job->run_count > 0)
                 add_other_user(object, job, &job->runs[0]);
         return JSON_ADD(object, { "runs", list_runs(job, rows_max) }, { "lines", list_lines(job) });

@@ -26,7 +26,7 @@ struct query {
         const char *name; /* only this job; NULL: all */
         const char *after;
         uint64_t limit;
-        bool only_late;
+        bool only_late, only_paused;
         bool wants_internal; /* also dlock's own jobs */
         bool wants_words;
 };
@@ -40,6 +40,7 @@ static bool read_query(struct server_request *request, struct query *ret_query)
                 { "late", VALUE_FLAG, VALUE_IN(struct query, only_late), .expected = "1 or 0" },
                 { "limit", VALUE_NUMBER, VALUE_IN(struct query, limit), .min = 1, .max = JOBS_MAX },
                 { "name", VALUE_POINTER, VALUE_IN(struct query, name) },
+                { "paused", VALUE_FLAG, VALUE_IN(struct query, only_paused), .expected = "1 or 0" },
                 { "words", VALUE_FLAG, VALUE_IN(struct query, wants_words), .expected = "1 or 0" },
                 { 0 },
         };
@@ -65,6 +66,8 @@ static bool is_counted(const struct query *query, const struct job_outline *job)
 static bool is_listed(const struct query *query, const struct job_outline *job)
 {
         if (query->only_late && !job->late)
+                return false;
+        if (query->only_paused && !job->is_paused)
                 return false;
         return strcmp(job->name, query->after) > 0;
 }

@@ -16,7 +16,7 @@ declare const DURATION_STEPS: [fromMs: number, largeMs: number, smallMs: number,
 type Timed<Answer> = Answer & { at: number };
 type LocksQuery = Api.Endpoints['v1/locks']['query'];
 type FoundLocks = Timed<{ rows: Api.Row[], next: string, skipped: string, internal: string, wasMuch: boolean }>;
-type ShownJobs = Timed<{ rows: Api.Job[], next: string, count: number, lateCount: number, offset: number }>;
+type ShownJobs = Timed<{ rows: Api.Job[], paused: Api.Job[], hasMorePaused: boolean, next: string, count: number, lateCount: number, offset: number }>;
 /** A change, or a note that some were skipped or missed. since: when its lock was granted. */
 type ShownChange = Partial<Api.Change> & { key: string, since?: number, skipped?: number, missed?: boolean, breaker?: Api.Breaker };
 /** So many times were up to this limit, and above that of the range before it. */

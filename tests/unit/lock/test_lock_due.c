@@ -27,6 +27,7 @@ struct host {
         uint32_t uid;
         unsigned number; /* in its name */
         uint64_t id;     /* of the pause or host that it names */
+        const char *reason;
 };
 
 static const struct host nightly = { ROOT, "0 2 * * *", DAY_MS, 2 * HOUR_MS, .grace_ms = HOUR_MS };
@@ -61,6 +62,8 @@ static enum lock_outcome ask(struct lock_request request)
 
         (void)snprintf(described.note, sizeof(described.note), "%s", host.schedule);
         (void)snprintf(described.host, sizeof(described.host), "web%u", host.number + 1);
+        if (request.due.kind == LOCK_DUE_PAUSE && host.reason)
+                (void)snprintf(described.state, sizeof(described.state), "%s", host.reason);
         holder_put(&holder, &described);
         if (request.kind == LOCK_CHANGE_DUE)
                 request.holder = (struct holder_view){ .data = holder.data, .size = (uint16_t)holder.size };
@@ -531,6 +534,24 @@ TEST(job_that_ran_once_stays_for_36_hours)
         ck_assert(job());
         now_ms++;
         ck_assert(!job());
+}
+
+TEST(a_job_knows_who_has_paused_it_and_why_once_all_nodes_can_store_that)
+{
+        host.reason = "migration";
+        for (unsigned level = LEVEL_FLOOR; level <= LEVEL_PAUSER; level++) {
+                const bool is_known = level == LEVEL_PAUSER;
+
+                lock_table_set_level(table, level);
+                (void)add();
+                ck_assert_int_eq(ask_due(LOCK_DUE_PAUSE, 0), LOCK_ACCEPTED);
+                ck_assert_str_eq(job()->pauser.user, is_known ? ROOT : "");
+                ck_assert_str_eq(job()->pauser.host, is_known ? "web1" : "");
+                ck_assert_str_eq(job()->pauser.reason, is_known ? "migration" : "");
+                host.id = job()->pause_id;
+                ck_assert_int_eq(ask_due(LOCK_DUE_RESUME, 0), LOCK_ACCEPTED);
+                ck_assert_str_eq(job()->pauser.user, "");
+        }
 }
 
 TEST(pause_outlasts_years_and_stops_lines_with_every)
