@@ -24,6 +24,11 @@
 #define HOLD_RECORD_GATE HOLD_UNIT_DIRECTORY "/" HOLD_UNIT_PREFIX "%s.gate"
 /* This empty file tells the supervisor that "service stop" or "drain" keeps the service off this host. */
 #define HOLD_RECORD_STOP HOLD_UNIT_DIRECTORY "/" HOLD_UNIT_PREFIX "%s.stop"
+/* This one says that "service stop" keeps it off on all hosts, so that no other host has its disks. */
+#define HOLD_RECORD_OFF HOLD_UNIT_DIRECTORY "/" HOLD_UNIT_PREFIX "%s.off"
+/* This one says that "service pause" has left the service to a person on this host. It counts while the gate is open.
+ */
+#define HOLD_RECORD_PAUSE HOLD_UNIT_DIRECTORY "/" HOLD_UNIT_PREFIX "%s.pause"
 
 struct hold_record {
         char lock[LIMIT_LOCK_NAME_BYTES + 1];

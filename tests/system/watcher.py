@@ -120,6 +120,8 @@ def serves(host, service, ports=None):
 
 def is_supervised(host, service):
     """The commands before and after the supervisor do not count. Only its own line ends with the name of its unit."""
+    if read_proc(host, f"root/run/dlock-hold/dlock-hold@{service.name}.pause") is not None:
+        return False
     for pid in pids_in(host, rf"system-dlock\x2dcheck.slice/{service.supervisor}"):
         with contextlib.suppress(OSError):
             if pathlib.Path(f"/proc/{pid}/cmdline").read_text().endswith(f"{service.supervisor}\0"):
@@ -135,7 +137,7 @@ class Fact(NamedTuple):
     """About one service on one host."""
     runs: bool
     serves: bool
-    is_supervised: bool
+    is_supervised: bool  # a supervisor runs, and the service is not paused
 
 
 # --- the judge -------------------------------------------------------------------------------------------------------

@@ -37,7 +37,7 @@ struct told_list {
  *     BEGAN    The problem is new, or has a new harm.
  *     OVER     The problem has ended: its subject, such as a job or a node, was seen to be well.
  *     GONE     Its subject was removed or is no longer monitored, so nobody saw it recover.
- *     PAUSED   Its subject is a job, which somebody has paused.
+ *     PAUSED   Its subject is a job or a service, which somebody has paused.
  *     LASTS    The problem is told, and still present. This is no news, but each message repeats it. */
 enum change_kind { CHANGE_BEGAN, CHANGE_OVER, CHANGE_GONE, CHANGE_PAUSED, CHANGE_LASTS, CHANGE_KINDS };
 

@@ -121,9 +121,9 @@ static void kill_and_wait(int pidfd, uint32_t timeout_ms)
 static void become_holder(struct hold *hold)
 {
         hold->granted_at_ms = clock_boottime_ms();
-        /* A person may have stopped the service's supervisor for maintenance. With this flag, the heir keeps the lock
-         * although no supervisor runs. */
+        /* The same upgrade restarts the supervisor. */
         hold->standing.supervisor_has_run = true;
+        hold->stop.is_paused = hold_shows_pause(hold);
         /* A hold deletes its gate file when it begins to stop. If the old process has done so, the heir completes that
          * stop. */
         if (!hold_gate_is_open(hold))

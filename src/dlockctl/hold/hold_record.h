@@ -38,5 +38,8 @@ bool hold_open_gate(const struct hold *hold);
 void hold_close_gate(const struct hold *hold);
 bool hold_gate_is_open(const struct hold *hold);
 
-/* Creates or deletes UNIT.stop. */
+/* These create or delete UNIT.stop, UNIT.off and UNIT.pause (format/hold_record.h). */
 void hold_show_stop(const struct hold *hold, bool is_stopped);
+void hold_show_off(const struct hold *hold, bool is_off);
+void hold_show_pause(const struct hold *hold, bool is_paused);
+bool hold_shows_pause(const struct hold *hold);

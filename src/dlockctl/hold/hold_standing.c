@@ -9,6 +9,8 @@
 
 /* The supervisor counts as missing after this time. A restart of it takes less. */
 #define NO_SUPERVISOR_MS 3000
+/* A holder whose supervisor has run waits longer, so that a slow restart of it does not move a service that works. */
+#define LOST_SUPERVISOR_MS 60000
 /* The host is unhealthy when /run has been full for so long. Even with the shortest lease, the service keeps its
  * floating addresses until then. */
 #define RUN_FULL_MS 1500
@@ -70,9 +72,8 @@ static enum host_fault find_fault(const struct hold_standing *standing, uint64_t
          * the old one. The supervisor cannot report that, because its mark is in /run too. */
         if (standing->is_supervised && clock_boottime_ms() - standing->had_space_at_ms >= RUN_FULL_MS)
                 return HOST_FAULT_FULL;
-        /* Without its supervisor, this host would start nothing. But if the supervisor has run since the grant, its
-         * absence counts as maintenance, and the holder keeps the lock. */
-        if (supervisor_absent_ms >= NO_SUPERVISOR_MS && !standing->supervisor_has_run)
+        /* Without its supervisor, this host would start and restart nothing. */
+        if (supervisor_absent_ms >= (standing->supervisor_has_run ? LOST_SUPERVISOR_MS : NO_SUPERVISOR_MS))
                 return HOST_FAULT_NO_SUPERVISOR;
         if (standing->service.fitness == FITNESS_FAILS)
                 return HOST_FAULT_UNFIT;
@@ -139,7 +140,8 @@ void hold_standing_update(struct hold_standing *standing, const struct hold_fact
                 (void)strcpy(standing->service.reason, fault_reasons[fault]);
         }
         standing->health = read_health(&standing->mark, facts, standing->health, fault);
-        standing->is_unfit = standing->health == HOLD_UNHEALTHY && (fault == HOST_FAULT_UNFIT || fault == HOST_FAULT_BARRED);
+        standing->is_unfit =
+                standing->health == HOLD_UNHEALTHY && (fault == HOST_FAULT_UNFIT || fault == HOST_FAULT_BARRED);
 }
 
 const char *hold_standing_describe(const struct hold_standing *standing, char text[HOLD_STANDING_BYTES])

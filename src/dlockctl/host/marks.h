@@ -16,3 +16,6 @@ bool mark_is_drained(struct mark *ret_mark);
 /* unit: the unit of the hold, such as dlock-hold@app.service. */
 bool mark_is_unhealthy(const char *unit, struct mark *ret_mark);
 bool mark_read_state(const char *unit, struct mark *ret_line);
+
+/* Returns true if this host has the service, and "dlockctl service pause" has left it to a person. */
+bool mark_is_paused(const char *service);

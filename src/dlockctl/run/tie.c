@@ -24,6 +24,8 @@ struct conclusion tie_explain_absence(const struct tie *tie, const struct run_pl
 {
         const char *remark = plan->options->with ? "" : ", and the job has --with on other hosts";
 
+        if (mark_is_paused(tie->service))
+                return conclusion_make(EXIT_SUCCESS, "%s: %s is paused", plan->label, tie->service);
         return conclusion_make(EXIT_SUCCESS, "%s: %s does not run on this host%s", plan->label, tie->service, remark);
 }
 

@@ -105,6 +105,10 @@ static enum stage follow_here(const struct drain *drain, struct progress *progre
 
         if (stop_failure)
                 return report_result(drain, service, here, stop_failure);
+        if (here->state.pause == PAUSE_ON)
+                return report_result(drain, service, here,
+                                     phrase("stays here until \"dlockctl service resume %s\", because it is paused",
+                                            words_quote(service->name)));
         if (!is_idle_for(progress, has_taker ? SERVICE_PATIENCE_MS : REQUEUE_MS))
                 return STAGE_LEAVING;
         if (grant_more_time(progress)) {

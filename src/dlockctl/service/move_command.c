@@ -113,7 +113,10 @@ void service_move(struct tool *tool, char **operands)
                 preference_follow(tool, &setup); /* never returns */
 
         const struct service *service = view_open_known(tool, &setup, &view);
-        if (service_is_stopped(tool, &setup))
+        const struct stop stop = stop_read(tool, &setup);
+
+        stop_refuse_pause(&setup, &stop);
+        if (stop.kind == STOP_ALL_HOSTS)
                 tool_die(EXIT_NO, "%s is stopped: run \"dlockctl service start %s\" first", setup.name,
                          words_quote(setup.name));
 

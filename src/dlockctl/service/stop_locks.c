@@ -9,6 +9,7 @@
 
 #include "report/requests.h"
 #include "dlockctl/lease/waiting.h"
+#include "report/service_pause.h"
 #include "report/words.h"
 
 /* "start" waits until the stop has lasted this long, so that even a hold unit that is restarting has seen it. Only a
@@ -37,18 +38,34 @@ static void break_if_held(const struct tool *tool, const char *lock, const char 
 
 /* --- the stop lock --- */
 
-bool service_is_stopped(const struct tool *tool, const struct setup *setup)
+struct stop stop_read(const struct tool *tool, const struct setup *setup)
 {
         const struct dlock_request show = { .operation = DLOCK_OP_SHOW, .lock = setup->stop_lock, .consistent = true };
         struct dlock_answer answer;
+        struct stop stop = { .kind = STOP_NONE };
 
-        return dlock_ask(tool->dlock, &show, &answer) >= 0 && answer.count > 0 && services_is_stop(answer.rows);
+        if (dlock_ask(tool->dlock, &show, &answer) >= 0 && answer.count > 0 && services_is_stop(answer.rows))
+                stop.kind = service_pause_parse(dlock_answer_state(&answer, 0), &stop.paused_on) ? STOP_PAUSE
+                                                                                                 : STOP_ALL_HOSTS;
+        return stop;
 }
 
-void stop_begin(const struct tool *tool, const struct setup *setup, const char *reason, const char *last_holder)
+bool service_is_stopped(const struct tool *tool, const struct setup *setup)
+{
+        return stop_read(tool, setup).kind == STOP_ALL_HOSTS;
+}
+
+void stop_refuse_pause(const struct setup *setup, const struct stop *stop)
+{
+        if (stop->kind == STOP_PAUSE)
+                tool_die(EXIT_NO, "%s is paused on %s: when the work there is done, run \"dlockctl service resume %s\"",
+                         setup->name, stop->paused_on.name, words_quote(setup->name));
+}
+
+void stop_begin(const struct tool *tool, const struct setup *setup, const char *reason, const char *state)
 {
         const struct dlock_request preempt = {
-                .operation = DLOCK_OP_PREEMPT, .lock = setup->stop_lock, .note = reason, .state = last_holder
+                .operation = DLOCK_OP_PREEMPT, .lock = setup->stop_lock, .note = reason, .state = state
         };
         struct dlock_answer answer;
 
@@ -56,7 +73,7 @@ void stop_begin(const struct tool *tool, const struct setup *setup, const char *
         (void)ask_or_exit(tool, &preempt, &answer);
 }
 
-void stop_end(const struct tool *tool, const struct setup *setup)
+void stop_end(const struct tool *tool, const struct setup *setup, const char *command)
 {
         const struct dlock_request show = { .operation = DLOCK_OP_SHOW, .lock = setup->stop_lock };
         struct dlock_answer answer;
@@ -64,7 +81,7 @@ void stop_end(const struct tool *tool, const struct setup *setup)
 
         if (is_held && answer.rows[0].held_ms < STOP_MS_MIN)
                 (void)poll(NULL, 0, (int)(STOP_MS_MIN - answer.rows[0].held_ms));
-        break_if_held(tool, setup->stop_lock, "service start");
+        break_if_held(tool, setup->stop_lock, command);
         stop_forget_hosts(tool, setup);
 }
 

@@ -17,19 +17,30 @@
 
 #include "view.h"
 
-/* Returns true if the stop lock is held. Returns false also if the cluster does not answer. */
+/* "service pause" holds the stop lock too (report/service_pause.h). */
+struct stop {
+        enum { STOP_NONE, STOP_ALL_HOSTS, STOP_PAUSE } kind;
+        struct paused_host paused_on; /* with STOP_PAUSE */
+};
+
+/* Says why the stop lock is held. Returns STOP_NONE also if the cluster does not answer. */
+struct stop stop_read(const struct tool *tool, const struct setup *setup);
+/* Returns true for STOP_ALL_HOSTS. */
 bool service_is_stopped(const struct tool *tool, const struct setup *setup);
+/* Exits with a message if this is a pause. */
+void stop_refuse_pause(const struct setup *setup, const struct stop *stop);
 
 /* Records the holders and waiters of the view's one service, and the drained hosts. Returns false if a request fails.
  * The caller must then call stop_forget_hosts(). */
 bool stop_record_hosts(const struct tool *tool, const struct setup *setup, const struct view *view);
 void stop_forget_hosts(const struct tool *tool, const struct setup *setup);
 
-/* Acquires the stop lock. It names the last holder, so that this host can go first after the stop. reason and
- * last_holder may be NULL. */
-void stop_begin(const struct tool *tool, const struct setup *setup, const char *reason, const char *last_holder);
-/* Breaks the stop lock, and forgets all hosts. If the stop has only just begun, this first sleeps for some seconds. */
-void stop_end(const struct tool *tool, const struct setup *setup);
+/* Acquires the stop lock. The state of a stop names the last holder, so that this host can go first afterwards. reason
+ * and state may be NULL. */
+void stop_begin(const struct tool *tool, const struct setup *setup, const char *reason, const char *state);
+/* Breaks the stop lock, and forgets all hosts. If the stop has only just begun, this first sleeps for some seconds.
+ * The history names the command. */
+void stop_end(const struct tool *tool, const struct setup *setup, const char *command);
 
 /* Records a host that adds a stopped service, unless this stop has no recorded hosts. */
 void stop_add_host(const struct tool *tool, const struct setup *setup, const char *host);

@@ -5,6 +5,8 @@
 #include <sys/un.h>
 
 #include "base/diag.h"
+#include "base/phrase.h"
+#include "format/mark.h"
 #include "trouble/report.h"
 
 /* A unit of the group that runs on a standby is reported only after this time. The delay lets the supervisor stop a
@@ -34,6 +36,24 @@ static void report_leftover(const struct supervisor *supervisor)
         }
 }
 
+/* "dlockctl service start" refuses while a host reports this. */
+static void report_kept_mount(const struct supervisor *supervisor)
+{
+        const char *key = phrase("%s" MARK_MOUNTED, supervisor->name);
+        char command[TROUBLE_COMMAND_BYTES];
+
+        if (supervisor->kept_mount[0] == '\0') {
+                trouble_end(key);
+                return;
+        }
+        trouble_report((struct trouble_report){ .key = key,
+                                                .kind = "service-not-stopped",
+                                                .command = trouble_command("systemctl stop", supervisor->kept_mount,
+                                                                           command) },
+                       "%s is mounted, although the service %s is stopped. Unmount it before you start the service",
+                       supervisor->kept_mount, supervisor->name);
+}
+
 /* Sends the status and feeds the watchdog. It avoids sd_notify(3), which would block for ever when the queue of a hung
  * systemd is full. */
 static void tell_systemd(const char *status)
@@ -48,7 +68,9 @@ static void tell_systemd(const char *status)
 
 static void log_state(const char *name, const struct service_state *state)
 {
-        if (state->reason[0] == '\0')
+        if (state->pause == PAUSE_ON)
+                diag_info("%s is paused", name);
+        else if (state->reason[0] == '\0')
                 diag_info("%s is %s", name, service_phase_name(state->phase));
         else
                 diag_info("%s is %s: %s", name, service_phase_name(state->phase), state->reason);
@@ -71,5 +93,6 @@ void publish_results(struct result_files *files, const struct supervisor *superv
                             " s. \"dlockctl service add --grace\" gives the first start more time",
                             supervisor->name, allowance_ms / 1000);
         report_leftover(supervisor);
+        report_kept_mount(supervisor);
         tell_systemd(supervisor->holds ? service_phase_name(supervisor->state.phase) : "standby");
 }

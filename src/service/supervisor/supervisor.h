@@ -7,7 +7,7 @@
  *
  * The supervisor makes the service run on the host with the lock, and reports what it sees. It never opens the gate, so
  * it cannot start the service on a second host. A host without the lock is a "standby". There, the supervisor stops any
- * unit of the group that runs.
+ * unit of the group that runs. While a person has paused the service on the holder, the supervisor there does nothing.
  *
  * The supervisor works in "looks". Each look asks systemd for the states of the units, acts on them, and sets the
  * results in struct supervisor. The caller does everything else. It reads the clock, writes the files, and runs the
@@ -32,6 +32,8 @@ struct supervisor_facts {
         uint64_t wall_ms;
         bool dpkg_runs;
         bool is_stopped_by_person; /* "dlockctl service stop" or "drain" keeps the service off this host */
+        bool is_paused;            /* "dlockctl service pause" has left the service to a person on this host */
+        bool is_off_everywhere;    /* "dlockctl service stop" is in force, and this host has given the lock up */
         const char *dead_link;     /* a floating address that has no network interface with a carrier; NULL: none */
         /* A check has been started, and has not ended yet. */
         bool check_runs;
@@ -61,6 +63,7 @@ struct supervisor {
         uint64_t due_ms;                /* the latest time for the next look; UINT64_MAX: nothing is due */
         uint64_t confirmed_at_ms;       /* when the running service was last seen to work; 0: it does not run */
         char leftover[UNIT_NAME_BYTES]; /* a unit that may still be in effect on this standby; "": none */
+        char kept_mount[UNIT_NAME_BYTES]; /* a disk that a person has mounted while the service is stopped; "": none */
 
         /* What supervisor.c remembers between looks. A time of 0 means never. */
         enum supervisor_role role;

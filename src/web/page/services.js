@@ -28,8 +28,10 @@ function hostList(hosts) {
     return foreign(`${names.join(', ')}${hosts.length > NEXT_SHOWN ? ` and ${hosts.length - NEXT_SHOWN} more` : ''}`);
 }
 
-/** @type {(service: Pick<Api.Service, 'holders' | 'state'> & { stop: Api.Service['stopped_by'] }) => HTMLElement} */
-function stateCell({ holders, state, stop }) {
+/** @type {(service: Pick<Api.Service, 'holders' | 'state'> & { stop: Api.Service['stopped_by'], pause: Api.Service['paused_by'] }) => HTMLElement} */
+function stateCell({ holders, state, stop, pause }) {
+    if (pause && state !== 'unknown')
+        return element(holders.length ? 'td' : 'td.state.bad', 'paused');
     const states = [...new Set(holders.length ? holders.map((each) => each.state) : [state ?? 'stopped'])];
     const isBad = !stop && states.some((each) => ['stopped', 'failing', 'unknown'].includes(each));
     const usual = states.join() === 'running' ? 'td.state' : 'td';
@@ -38,24 +40,28 @@ function stateCell({ holders, state, stop }) {
 
 /** The reasons of the states, and what is wrong with the setup.
  * @type {(service: Api.Service) => HTMLElement[]} */
-function remarks({ service, holders, warnings, stopped_by: stop }) {
+function remarks({ service, holders, warnings, stopped_by: stop, paused_by: pause }) {
     const reasons = holders.filter((each) => each.reason && each.state !== 'unknown')
         .map((each) => `${service} is ${each.state} on ${hostOf(each)}: ${each.reason}`);
     if (stop) {
         const why = stop.reason ? `: ${stop.reason}` : '';
         reasons.push(`${service} was stopped by root on ${hostOf(stop)} at ${clock(stop.since_wall_ms)}${why}`);
     }
+    if (pause) {
+        const why = pause.reason ? `: ${pause.reason}` : '';
+        reasons.push(`${service} is paused on ${pause.paused_on}, by root on ${hostOf(pause)} since ${clock(pause.since_wall_ms)}${why}`);
+    }
     return [...reasons, ...warnings].map((text) => element('p.small', foreign(text)));
 }
 
 /** @type {(service: Api.Service) => HTMLElement} */
-function serviceRow({ service, lock, holders, state, next, blocked, held_ms: held, since_wall_ms: since, stopped_by: stop }) {
+function serviceRow({ service, lock, holders, state, next, blocked, held_ms: held, since_wall_ms: since, stopped_by: stop, paused_by: pause }) {
     const link = linkTo(lock);
     const age = holders.length ? Object.assign(element('td', lasting(held, services.at)), { title: `since ${clock(since)}` }) : element('td');
     show(link, foreign(service));
     return keyed(service, element('tr', rowTitle(link),
         element('td', holders.length ? hostList(holders) : 'nowhere'),
-        stateCell({ holders, state, stop }),
+        stateCell({ holders, state, stop, pause }),
         age,
         element('td', next.length ? hostList(next) : 'nobody',
             blocked ? element('span.small', 'Another client is first in the queue.') : null)));

@@ -189,20 +189,13 @@ def it_recovers_from_a_full_disk(_, hosts):
 def the_journal_says_how_to_keep_it_stopped(_, hosts):
     back_in_place(hosts, "a stop", "systemctl stop postgresql")
     holder = settle(hosts, PG)[0]
-    advice = [text for text in holder.messages(PG.supervisor) if "dlockctl service stop" in text][-1]
-    holder.run(advice.split('"')[1])
-    holds_for(LONGER_THAN_A_RESTART_S, lambda: not any(runs(host, PG) for host in hosts), "it stays stopped")
-    holder.run("dlockctl service start postgresql")
-    assert settle_with_data(hosts)[0] is holder
-    # The recipe of 1.2.0 still works.
     token = listed(holder, PG)["token"]
-    holder.run(["systemctl", "stop", PG.supervisor])
+    advice = [text for text in holder.messages(PG.supervisor) if "dlockctl service pause" in text][-1]
+    holder.run(advice.split('"')[1])
     holder.run("systemctl stop postgresql")
     stopped(holder, PG)
-    wait_for_state(hosts[0], PG, "not watched")
     holds_for(LONGER_THAN_A_RESTART_S, lambda: not any(runs(host, PG) for host in hosts), "it stays stopped")
-    holder.run(["systemctl", "start", PG.supervisor])
-    wait_for_state(hosts[0], PG, "running")
+    holder.run("dlockctl service resume postgresql")
     assert settle_with_data(hosts)[0] is holder and listed(holder, PG)["token"] == token
 
 

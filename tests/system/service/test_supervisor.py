@@ -209,7 +209,7 @@ def a_new_bus_and_a_new_systemd_disturb_nothing(_, hosts):
     assert settle(hosts, WEB)[0] is holder and listed(holder, WEB)["token"] == token
 
 
-def a_restart_of_the_hold_in_maintenance_runs_it_once(watcher, hosts):
+def a_restart_of_the_hold_without_a_supervisor_runs_it_once(watcher, hosts):
     """systemd 252 does not stop the group then, and would not start the supervisor until the hold has stopped."""
     holder = forgive(hosts, WEB)[0]
     begin = time.time()
@@ -402,7 +402,7 @@ def test_groups_checks_addresses_and_moves(labs):
             a_standby_without_a_supervisor_is_passed_over,
             a_killed_supervisor_disturbs_nothing,
             a_new_bus_and_a_new_systemd_disturb_nothing,
-            a_restart_of_the_hold_in_maintenance_runs_it_once,
+            a_restart_of_the_hold_without_a_supervisor_runs_it_once,
             a_mount_by_hand_is_undone,
             a_later_mount_or_part_is_noticed,
             a_unit_is_in_one_group_only,

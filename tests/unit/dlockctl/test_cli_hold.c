@@ -229,7 +229,7 @@ TEST(a_host_whose_check_fails_leaves_for_one_that_passes_even_if_it_was_chosen_o
         ck_assert(!leaves_for("other", 0));
 }
 
-TEST(without_a_supervisor_a_standby_is_unhealthy_but_a_holder_stays)
+TEST(without_a_supervisor_a_standby_is_unhealthy_but_a_holder_stays_for_a_minute)
 {
         write_file("app.state", "not watched\n", 10000);
         ck_assert(hold_read_marks(&hold) && hold.standing.health == HOLD_UNHEALTHY);
@@ -237,4 +237,38 @@ TEST(without_a_supervisor_a_standby_is_unhealthy_but_a_holder_stays)
         ck_assert(!leaves_for("other", 20000));
         write_file("app.state", "not watched\n", 10000);
         ck_assert(!leaves_for("other", 20000));
+        write_file("app.state", "not watched\n", 70000);
+        ck_assert(leaves_for("other", 80000));
+}
+
+/* user_and_state is nullptr if nobody holds the lock of the stop. */
+static void hear_of_stop(const char *user_and_state)
+{
+        const struct dlock_row row = { .lock = "dlock/stopped/app", .user = user_and_state };
+
+        hold_hear(&hold, &(struct dlock_answer){ .operation = DLOCK_OP_SHOW,
+                                                 .outcome = user_and_state ? DLOCK_YES : DLOCK_NO,
+                                                 .lock = row.lock,
+                                                 .rows = &row,
+                                                 .count = user_and_state ? 1 : 0 });
+}
+
+TEST(a_paused_holder_stays_although_it_is_unhealthy)
+{
+        write_file("app", "the check fails\n", 0);
+        hear_of_stop("uid:0\0paused=4 elsewhere");
+        ck_assert(!hold.stop.is_on && hold_shows_pause(&hold) && !leaves_for("other", 20000));
+        hear_of_stop(nullptr);
+        ck_assert(!hold_shows_pause(&hold) && leaves_for("other", 20000));
+}
+
+TEST(a_pause_is_a_stop_for_other_hosts_but_does_not_let_them_keep_a_disk)
+{
+        hear_of_stop("uid:0\0paused=3 elsewhere");
+        ck_assert(hold.stop.is_on && !hold_shows_pause(&hold) && access("dlock-hold@app.off", F_OK) < 0);
+        hear_of_stop("uid:0\0elsewhere");
+        ck_assert(hold.stop.is_on && access("dlock-hold@app.off", F_OK) == 0);
+        hear_of_stop(nullptr);
+        ck_assert(!hold.stop.is_on && access("dlock-hold@app.off", F_OK) < 0);
+        (void)unlink("dlock-hold@app.stop");
 }
