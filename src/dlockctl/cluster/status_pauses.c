@@ -4,13 +4,13 @@
 #include "report/job_words.h"
 #include "report/service_pause.h"
 
-void status_print_pauses(struct dlock *dlock, const struct problems *problems)
+void status_print_pauses(struct dlock *dlock, const struct problems *problems, const char *label)
 {
         const struct services *services = problems->services;
 
         for (size_t i = 0; services && i < services->count; i++)
                 if (service_is_paused(&services->all[i]))
-                        tool_say("The service %s", service_pause_describe(&services->all[i]));
+                        tool_say("%sThe service %s", label, service_pause_describe(&services->all[i]));
 
         for (size_t i = 0; i < problems->other_count; i++) {
                 PHRASE_SCOPE;
@@ -20,6 +20,6 @@ void status_print_pauses(struct dlock *dlock, const struct problems *problems)
                 if (subject->topic != TOPIC_JOB || subject->verdict != VERDICT_PAUSED)
                         continue;
                 if (jobs_look(dlock, subject->name, &job) && job.due.is_paused)
-                        tool_say("The job %s is %s", job.name, jobs_describe_pause(&job));
+                        tool_say("%sThe job %s is %s", label, job.name, jobs_describe_pause(&job));
         }
 }

@@ -6,5 +6,5 @@
 
 #include "report/problems.h"
 
-/* Prints one line for each. "problems" has been read. It asks the node again for each paused job. */
-void status_print_pauses(struct dlock *dlock, const struct problems *problems);
+/* Prints one line for each, behind the label. "problems" has been read. It asks the node again for each paused job. */
+void status_print_pauses(struct dlock *dlock, const struct problems *problems, const char *label);

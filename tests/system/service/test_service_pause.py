@@ -61,6 +61,7 @@ def the_holder_keeps_all_and_does_nothing(_, hosts):
     holder.run("dlockctl undrain")
 
     holder.run("dlockctl job pause report --reason 'not today'")
+    assert "app is paused" in third.out("dlockctl") and "paused   The service app" in third.out("dlockctl status")
     said = status_on_a_terminal(third)
     assert f"app is paused on {holder.name}, by root@{second.name} since" in said and ": new schema" in said, said
     assert f"The job report is paused by root@{holder.name} since" in said and ": not today" in said, said
