@@ -71,7 +71,9 @@ def test_a_reinstalled_host_serves_all_rows_or_none(labs):
 
         # The old cluster stays on the disk, and the standbys know only that one.
         version = re.match(r"\d+", sql(new, "SHOW server_version"))[0]
+        new.run("dlockctl service pause postgresql", bound=120)
         new.run(f"cd / && pg_upgradecluster -v {version} --rename next {version} main", bound=300)
+        new.run("dlockctl service resume postgresql", bound=300)
         unit = f"postgresql@{version}-next.service"
         wait_for_problem(a, "service-setup", unit, "copy its settings")
         refused(new, "dlockctl service move postgresql a", 1, f"lacks {unit}")
