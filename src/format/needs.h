@@ -1,7 +1,8 @@
 /* needs.h - the records in which the cluster lists what a service or a job uses on its host.
  *
  * Each host has its own copy of units, disks and variables. A host that lacks one of them would serve empty data, or
- * work on the wrong one. So the cluster keeps their names, and such a host takes no work. There are two kinds of record:
+ * work on the wrong one. So the cluster keeps their names, and such a host takes no work. There are two kinds of
+ * record:
  *
  *   kind   one for           names                                     edition
  *   work   each service      the units that its holder uses            0

@@ -10,10 +10,9 @@ from asking import pipelined
 from commands import tool
 from dashboard import OVERPRINTS
 from kinds import needs_browser
-from nodes import STEADY, Cluster, wait_until
+from nodes import wait_until
 from screen import on_terminal
 from seen import seconds_after, seen_at_follower
-from serving import Web
 from waiters import started
 
 ME = f"{pwd.getpwuid(os.geteuid()).pw_name}@{socket.gethostname()}"

@@ -62,7 +62,8 @@ static struct memory read_memory(const char *job)
         if (r < 0)
                 tool_die(EXIT_USAGE, "cannot read %s: %s", format_path(job), strerror(-r));
         if (!take_values(&rest, &memory.now) || !take_values(&rest, &memory.before))
-                tool_die(EXIT_USAGE, "%s is damaged: delete it, and apply the table of %s again", format_path(job), job);
+                tool_die(EXIT_USAGE, "%s is damaged: delete it, and apply the table of %s again", format_path(job),
+                         job);
         return memory;
 }
 

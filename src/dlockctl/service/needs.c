@@ -86,9 +86,10 @@ void service_needs(struct tool *tool, char **operands)
                 return;
         }
         if (options->forget)
-                tool_say("%s is forgotten. A holder that has it lists it again. On each host that used to have it, also "
-                         "run: dlockctl service add --again %s",
-                         options->forget, words_quote(setup.name));
+                tool_say(
+                        "%s is forgotten. A holder that has it lists it again. On each host that used to have it, also "
+                        "run: dlockctl service add --again %s",
+                        options->forget, words_quote(setup.name));
         print_text(&setup, &list);
 }
 
@@ -106,8 +107,9 @@ void service_refuse_lack(const struct tool *tool, const struct setup *setup, str
                 tool_die(EXIT_USAGE, "cannot find the units of %s: systemd does not answer: %s", setup->name,
                          strerror(-systemd->error));
         if (needs_find_lack(list.names, own, lack))
-                tool_die(EXIT_NO, "this host lacks %s, which %s uses on %s. %s. If no host needs it any more, run \"%s\"",
-                         lack, setup->name, list.names_host, service_advise_repair(lack),
+                tool_die(EXIT_NO,
+                         "this host lacks %s, which %s uses on %s. %s. If no host needs it any more, run \"%s\"", lack,
+                         setup->name, list.names_host, service_advise_repair(lack),
                          service_advise_override(setup->name, lack));
 }
 
@@ -116,6 +118,7 @@ void service_end_needs(const struct tool *tool, const struct setup *setup)
         const struct needs_record nothing = needs_make_record(NEEDS_OF_WORK);
         struct needs_list list;
 
-        if (needs_ask(tool->dlock, setup->lock, NEEDS_OF_THIS_NODE, /* timeout_ms= */ 0, &list) && list.names[0] != '\0')
+        if (needs_ask(tool->dlock, setup->lock, NEEDS_OF_THIS_NODE, /* timeout_ms= */ 0, &list) &&
+            list.names[0] != '\0')
                 (void)needs_store(tool->dlock, setup->lock, &nothing, /* timeout_ms= */ 0);
 }

@@ -241,7 +241,8 @@ TEST(entries_have_their_released_bytes)
         expect_address("name", &(struct directory_change){ .node = 11, .address = "db:7402", .host_name = "host" });
         expect_rule(&(struct lock_rule){ LOCK, .who = "ann", .by = "root@db" });
         expect_renewals(&(struct lock_renewals){ .count = 2, .sessions = { 11, 12 } });
-        expect_needs(&(struct lock_needs_change){ .lock = TEXT("lock"), .by = TEXT("uid:1"), .record = { NEEDS_OF_HOST, "db", 11, "A B" } });
+        expect_needs(&(struct lock_needs_change){
+                .lock = TEXT("lock"), .by = TEXT("uid:1"), .record = { NEEDS_OF_HOST, "db", 11, "A B" } });
         expect_changes();
         expect_holder("", &(struct holder){ .note = "note", .host = "host", .unit = "unit", .pid = 11 });
         expect_holder("verified", &(struct holder){ .host = "host", .is_host_verified = true, .state = "state" });

@@ -136,7 +136,8 @@ static void expect_administration(void)
         REQUEST(WIRE_PREVIEW, RULE);
         REQUEST(WIRE_SET_RULE, RULE);
         REQUEST(WIRE_NEEDS, READ);
-        REQUEST(WIRE_SET_NEEDS, .name = TEXT("lock"), .token = 15, .needs = (const uint8_t *)"work\tdb\t0\tA", .needs_size = 11);
+        REQUEST(WIRE_SET_NEEDS, .name = TEXT("lock"), .token = 15, .needs = (const uint8_t *)"work\tdb\t0\tA",
+                .needs_size = 11);
 }
 
 static void expect_greetings(void)
