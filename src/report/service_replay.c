@@ -150,9 +150,16 @@ static void note_counts(struct service_replay *replay, uint64_t wall_ms, const s
 static void note_phase(struct service_replay *replay, const struct dlock_event *entry,
                        const struct service_state *state)
 {
+        /* Nobody sees whether a paused service works. So a pause neither begins nor ends an event. */
+        if (state->pause == PAUSE_ON) {
+                replay->is_supervised = true;
+                replay->was_paused = true;
+                return;
+        }
         switch (state->phase) {
         case SERVICE_RUNNING:
         case SERVICE_NOT_WATCHED:
+                replay->was_paused = false;
                 note_up(replay, entry->wall_ms, entry->index);
                 break;
         case SERVICE_FAILING:
@@ -161,8 +168,8 @@ static void note_phase(struct service_replay *replay, const struct dlock_event *
         case SERVICE_STARTING:
         case SERVICE_STOPPING:
         case SERVICE_STOPPED:
-                /* The start on a new host explains nothing. */
-                if (replay->standing != REPLAY_DOWN)
+                /* The start on a new host explains nothing, and that after a pause may have nothing to do. */
+                if (replay->standing != REPLAY_DOWN && !replay->was_paused)
                         note_down(replay, entry->wall_ms, CAUSE_SYSTEMD, "");
                 replay->was_started = true;
                 break;

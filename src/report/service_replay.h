@@ -42,6 +42,7 @@ struct service_replay {
         enum replayed_standing standing;
         struct replayed_holder holder;
         bool is_supervised; /* some holder has reported a start, so each reports when the service works */
+        bool was_paused;    /* the service has not been seen to work since a pause */
         struct service_event event;
         bool was_started;        /* during that event */
         uint64_t expiry_wall_ms; /* of the last lease, while no holder is known; 0: none */

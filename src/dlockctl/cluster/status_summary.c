@@ -15,7 +15,7 @@ static const char *describe_service(const struct service *service)
         const struct service_host *holder = service->holders.all;
 
         if (service_is_paused(service))
-                return phrase("%s is paused", service->name);
+                return phrase("%s is paused%s", service->name, service->holders.count > 0 ? "" : ", and runs nowhere");
         if (service->holders.count == 0)
                 return phrase("%s %s", service->name,
                               service_is_stopped_by_person(service) ? "is stopped" : "runs nowhere");

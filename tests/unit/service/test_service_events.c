@@ -111,6 +111,22 @@ TEST(a_move_has_the_cause_that_its_holder_names_and_skips_hosts_that_pass_the_lo
         EXPECT("move a to c, 5.0 s: a was drained: new disk; cause=crash");
 }
 
+TEST(a_pause_is_no_restart_and_ends_no_outage)
+{
+        begin_on_a();
+        state("a", "not watched; pause=on");
+        state("a", "starting; pause=off");
+        state("a", "running; pause=off");
+        EXPECT("");
+
+        state("a", "not watched; pause=on");
+        expire_to("a", "b");
+        state("b", "not watched; pause=on");
+        state("b", "starting; pause=off");
+        state("b", "running; pause=off");
+        EXPECT("move! a to b, over 4.0 s: a stopped renewing its lease");
+}
+
 TEST(a_silent_holder_has_only_stopped_renewing_and_a_dead_waiter_is_not_blamed)
 {
         begin_on_a();
