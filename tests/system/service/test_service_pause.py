@@ -82,7 +82,10 @@ def nobody_takes_over_from_a_lost_holder(_, hosts):
     holds_for(LONGER_THAN_A_RESTART_S, lambda: not any(runs(host, APP) or is_mounted(host, APP) for host in hosts), "it runs nowhere")
     holder.lab.heal()
     wait_until(lambda: listed(second, APP).get("host") == holder.name, "the holder to get the lock back")
-    holds_for(3, lambda: not runs(holder, APP), "it is still paused")
+    wait_until(lambda: is_mounted(holder, APP), "the holder to get its disk back")
+    holder.run(f"umount {APP.mount}")
+    holds_for(3, lambda: not runs(holder, APP) and not is_mounted(holder, APP), "it is still paused")
+    assert " restart " not in second.out("dlockctl service status app")
 
     holder.lab.cut(holder)
     advice = wait_for_problem(second, "service-nowhere", "during a pause")["text"].split('"')[1]
@@ -112,7 +115,8 @@ def a_disk_that_is_mounted_by_hand_stays(hosts):
         holds_for(3, lambda: is_mounted(host, APP), "it stays mounted")  # noqa: B023
         host.run(refused(second, "dlockctl service start app", 1, f"{host.name} has mounted its disk").split('"')[1])
         wait_for_no_problem(hosts)
-    second.run("dlockctl service start app")
+    refused(second, f"mount {APP.mount} && dlockctl service start app", 1, "has mounted its disk")
+    second.run(f"umount {APP.mount} && dlockctl service start app")
     third.run(f"mount {APP.mount}", check=False)
     wait_until(lambda: not is_mounted(third, APP), "a drained host to unmount the disk of a service that runs")
     third.run("dlockctl undrain")
