@@ -24,6 +24,17 @@ install -D "$(command -v node)" files/usr/local/bin/node
 cp -r "$(dirname "$(realpath "$(command -v npm)")")/.." files/usr/local/npm
 ln -s ../npm/bin/npm-cli.js files/usr/local/bin/npm
 """
+# What an upgrade of PostgreSQL to that of Debian 13 needs, with its C library. A host installs these files later.
+NEXT_POSTGRESQL = f"""
+mkdir -p lists/partial files{LAB}/trixie/partial
+echo "deb $mirror trixie main" >sources.list
+apt="apt-get -q -y --no-install-recommends -o Acquire::Languages=none -o Dir::Etc::SourceList=$PWD/sources.list -o Dir::Etc::SourceParts=-
+    -o Dir::State::Lists=$PWD/lists -o Dir::State::status=$PWD/files/var/lib/dpkg/status -o Dir::State::extended_states=$PWD/lists/states
+    -o Dir::Cache=$PWD/lists -o Dir::Cache::Archives=$PWD/files{LAB}/trixie"
+$apt update --error-on=any
+$apt --download-only install postgresql
+rm -r lists sources.list
+"""
 # Each layer's packages, the units that they enable, and any scripts that add more to its directory "files".
 LAYERS = {
     "nginx": ("nginx", "nginx"),
@@ -44,6 +55,7 @@ LAYERS = {
     "story": (f"{LIVED_IN} postgresql mosquitto e2fsprogs", "ssh nginx exim4 postgresql mosquitto"),
     "groups": ("redis-server openvpn mosquitto mosquitto-clients squid e2fsprogs",
                "redis-server openvpn mosquitto squid"),
+    "next-postgresql": ("postgresql e2fsprogs psmisc", "postgresql", NEXT_POSTGRESQL),
     "patroni": ("postgresql patroni python3-etcd etcd-server curl", "postgresql patroni etcd"),
     "disks": ("e2fsprogs xfsprogs btrfs-progs bindfs", "e2scrub_all.timer e2scrub_reap"),
     "vm": ("linux-image-amd64 initramfs-tools zstd udev apparmor openssh-server e2fsprogs cryptsetup lvm2 drbd-utils"
