@@ -115,8 +115,8 @@ def a_disk_that_is_mounted_by_hand_stays(hosts):
         holds_for(3, lambda: is_mounted(host, APP), "it stays mounted")  # noqa: B023
         host.run(refused(second, "dlockctl service start app", 1, f"{host.name} has mounted its disk").split('"')[1])
         wait_for_no_problem(hosts)
-    refused(second, f"mount {APP.mount} && dlockctl service start app", 1, "has mounted its disk")
-    second.run(f"umount {APP.mount} && dlockctl service start app")
+    refused(holder, f"mount {APP.mount} && dlockctl service start app", 1, "has mounted its disk")
+    holder.run(f"umount {APP.mount} && dlockctl service start app")
     third.run(f"mount {APP.mount}", check=False)
     wait_until(lambda: not is_mounted(third, APP), "a drained host to unmount the disk of a service that runs")
     third.run("dlockctl undrain")
