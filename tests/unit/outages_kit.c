@@ -223,6 +223,13 @@ void systemd_restart(struct systemd *systemd, const char *unit)
         systemd_stop(systemd, unit);
 }
 
+/* The service has no disk. */
+size_t systemd_list_units(_unused_ struct systemd *systemd, _unused_ const char *pattern, struct unit **ret_units)
+{
+        *ret_units = nullptr;
+        return 0;
+}
+
 /* The hold has no job. */
 void systemd_cancel(_unused_ struct systemd *systemd, _unused_ uint32_t job)
 {
