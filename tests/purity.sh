@@ -4,7 +4,7 @@
 # And some libraries are used in one place only.
 set -eu
 build=${BUILD:-build}
-allowed='__assert_fail abort free bcmp memcmp memmem memcpy memmove memset snprintf __snprintf_chk strcmp strlen strncmp stpcpy strcpy strcspn memchr strspn
+allowed='__assert_fail abort free bcmp memcmp memmem memcpy memmove memset snprintf __snprintf_chk __vsnprintf_chk strcmp strlen strncmp stpcpy strcpy strcspn memchr strspn
 __memcpy_chk __memmove_chk __memset_chk __stpcpy_chk __strcpy_chk __stack_chk_fail qsort bsearch _GLOBAL_OFFSET_TABLE_
 client_id_is_transient client_id_matches hold_unit_parse'
 failed=0

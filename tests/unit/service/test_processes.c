@@ -21,6 +21,9 @@ static int lists, list_error;
 
 int __wrap_openat(int parent, const char *name, int flags);
 int __wrap_openat64(int parent, const char *name, int flags) __attribute__((alias("__wrap_openat")));
+/* With clang, the fortified openat of Debian 13 calls these. */
+int __wrap___openat_2(int parent, const char *name, int flags) __attribute__((alias("__wrap_openat")));
+int __wrap___openat64_2(int parent, const char *name, int flags) __attribute__((alias("__wrap_openat")));
 
 int __wrap_openat(int parent, const char *name, int flags)
 {
