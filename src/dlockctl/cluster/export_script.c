@@ -44,7 +44,7 @@ static const char functions[] =
         "# The cluster cannot compare values, so it would take the old ones of this script for the newest.\n"
         "has_edition() {\n"
         "        dlockctl --json job needs -- \"$1\" | grep -qF \"\\\"edition\\\":$2,\" && return\n"
-        "        printf 'The cluster does not confirm that %s has its values of this export. Export again.\\n' \"$1\" >&2\n"
+        "        printf 'The cluster does not confirm these values of %s. Export again.\\n' \"$1\" >&2\n"
         "        exit 1\n"
         "}\n"
         "\n"

@@ -105,7 +105,7 @@ const char *protect_find_uncontrolled_host(const struct tool *tool, const struct
 static void keep_out_by_stop(const struct tool *tool, const struct setup *setup, const char *absent)
 {
         stop_begin(tool, setup, phrase("removed on %s while a host was away", host_own_name()),
-                   /* last_holder= */ NULL);
+                   /* state= */ NULL);
         tool_warn("%s is away, and may still have %s. So the cluster lists it as stopped, and no host starts it",
                   absent, setup->name);
 }
