@@ -121,7 +121,7 @@ TEST(a_process_uses_a_file_system_only_while_it_has_a_file_open_or_mapped)
 
 static int open_error;
 
-/* Plays a driver that refuses. Hosts with 32 bits call open64. */
+/* Plays a driver that refuses. Hosts with 32 bits call open64, and clang on Debian 13 calls __open_2. */
 #define WRAP_OPEN(name)                                                         \
         int __real_##name(const char *path, int flags, mode_t mode);            \
         int __wrap_##name(const char *path, int flags, mode_t mode);            \
@@ -132,6 +132,8 @@ static int open_error;
         }
 WRAP_OPEN(open)
 WRAP_OPEN(open64)
+WRAP_OPEN(__open_2)
+WRAP_OPEN(__open64_2)
 
 TEST(a_drbd_without_a_quorum_is_free)
 {
