@@ -11,7 +11,8 @@
 #include "env_file.h"
 #include "units.h"
 
-#define EDITIONS "/var/lib/dlock-editions"
+/* It is beside the values, so that a backup or a copy of /etc has both or neither. systemd skips names with a dot. */
+#define EDITIONS SERVICES_UNITS "/.dlock-editions"
 
 struct values {
         uint64_t edition; /* 0: there are none */
@@ -87,6 +88,7 @@ uint64_t edition_read(const char *job)
 void edition_delete(const char *job)
 {
         (void)unlink(format_path(job));
+        (void)rmdir(EDITIONS);
 }
 
 /* --- the cluster --- */
@@ -151,18 +153,23 @@ void edition_begin_deploy(const struct tool *tool, const struct job_setup *wante
         if (!job_has_units(wanted->name)) {
                 const uint64_t edition = read_list(tool, wanted->name).edition ?: NEEDS_FIRST_EDITION;
 
-                write_memory(wanted->name, &(struct memory){ .now = describe_values(edition, &wanted->variables) });
+                edition_delete(wanted->name);
+                if (edition != NEEDS_FIRST_EDITION)
+                        write_memory(wanted->name,
+                                     &(struct memory){ .now = describe_values(edition, &wanted->variables) });
                 return;
         }
         if (read_memory(wanted->name).now.edition != 0)
                 return;
 
-        /* Version 1.11.0 has installed the job. Values that cannot be read count as unchanged. */
+        /* No deploy has changed the values yet. Values that cannot be read count as unchanged. */
         const bool is_readable = units_try_read(job_unit_path(wanted->name, "service"), &installed) == UNITS_READ &&
                                  installed.variables_error == 0;
         const struct crontab_variables *variables = is_readable ? &installed.variables : &wanted->variables;
+        const struct values values = describe_values(NEEDS_FIRST_EDITION, variables);
 
-        write_memory(wanted->name, &(struct memory){ .now = describe_values(NEEDS_FIRST_EDITION, variables) });
+        if (strcmp(values.hash, describe_values(NEEDS_FIRST_EDITION, &wanted->variables).hash) != 0)
+                write_memory(wanted->name, &(struct memory){ .now = values });
 }
 
 void edition_end_deploy(const struct tool *tool, const struct job_setup *wanted)
@@ -171,7 +178,7 @@ void edition_end_deploy(const struct tool *tool, const struct job_setup *wanted)
         const struct memory memory = read_memory(wanted->name);
         struct values values = describe_values(memory.now.edition, &wanted->variables);
 
-        if (strcmp(values.hash, memory.now.hash) == 0)
+        if (memory.now.edition == 0 || strcmp(values.hash, memory.now.hash) == 0)
                 return;
 
         const struct needs_list list = read_list(tool, wanted->name);

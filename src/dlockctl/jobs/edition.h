@@ -11,8 +11,8 @@
  *   is new to the job                              the cluster's edition
  *   changes no value                               nothing
  *
- * The host keeps its edition and the hash of its values, and the previous pair, in a file that only root can read.
- * The functions for a deploy end the command if they fail, and can be repeated. */
+ * From its first change on, the host keeps its edition and the hash of its values, and the previous pair, in a file
+ * that only root can read. The functions for a deploy end the command if they fail, and can be repeated. */
 #pragma once
 
 #include "setup.h"

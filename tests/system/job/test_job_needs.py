@@ -102,8 +102,8 @@ def test_a_host_that_has_missed_a_change_of_values_does_not_use_the_old_ones(lab
     details = {each["detail"].partition(": ")[2] for each in history if each["kind"] == "needs"}
     assert all(re.fullmatch(r"(it uses|[abc] has) edition \d+", each) for each in details), details
     assert len({each for each in details if each.startswith("it uses")}) == 3, details
-    assert not a.ok("cat /var/lib/dlock-editions/*", user="alice")
+    assert not a.ok("cat /etc/systemd/system/.dlock-editions/*", user="alice")
 
     for host in hosts:
         host.run("dlockctl job apply --table shop --user alice --remove -", stdin="other: @yearly true\n", bound=120)
-    assert not a.ok("ls /var/lib/dlock-editions/*sync* /run/dlock-variables/needs/*sync*")
+    assert not a.ok("ls /etc/systemd/system/.dlock-editions/*sync* /run/dlock-variables/needs/*sync*")
