@@ -116,6 +116,13 @@ int open(const char *path, int flags, ...)
         return next(path, flags, mode);
 }
 
+/* With clang, the fortified open of Debian 13 calls this. */
+__attribute__((visibility("default"))) int open_fortified(const char *path, int flags) __asm__("__open_2");
+int open_fortified(const char *path, int flags)
+{
+        return open(path, flags, 0); /* without a mode, it would call itself */
+}
+
 __attribute__((visibility("default"))) int closedir(DIR *directory);
 int closedir(DIR *directory)
 {
