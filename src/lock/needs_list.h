@@ -33,7 +33,7 @@ struct lock_needs_lack {
         uint64_t since_age_ms;
 };
 
-/* Returns true if the record of this host shows that it lacks something. Of a host without a record, nothing is known.
+/* Returns true if the record of this host shows that it lacks something. Returns false if the host has no record.
  */
 bool lock_needs_find_lack(const struct lock_table *table, const struct lock_name *lock,
                           const struct lock_needs_list *list, const struct lock_job_host *host,

@@ -55,7 +55,7 @@ bool service_events_read(struct report_reader *reader, const struct service *ser
 bool service_event_is_unplanned(const struct service_event *event);
 /* Returns true if that fault was not one of the service, but of the host or hold unit that had its lock. */
 bool service_event_has_lost_holder(const struct service_event *event);
-/* Of two causes in one event, the heavier one counts. */
+/* If an event has two causes, it shows the one with the higher weight. */
 unsigned service_cause_weigh(enum service_cause cause);
 
 const char *service_event_name_kind(const struct service_event *event);
